@@ -99,13 +99,18 @@ const roleNeeds: Readonly<Record<RoleConfig['role'], (scene: Scene) => Need[]>> 
       effect: 'users cannot sign in or renew tokens'
     }
   ],
-  api: ({ sample }) => [
-    {
-      ...oneServer(sample, 'api'),
-      name: 'API server',
-      effect: 'HTTP and gRPC clients cannot connect'
-    }
-  ]
+  api: ({ sample }) => {
+    const servers = oneServer(sample, 'api')
+    const providers = servers.providers.filter(
+      ({ node }) => !reportsOn(sample, node).some(({ lacksGrpc }) => lacksGrpc)
+    )
+    const grpc = { name: 'API server for gRPC', providers, effect: 'gRPC clients cannot connect' }
+    const isRare = providers.length > 0 && providers.length < servers.providers.length
+    return [
+      { ...servers, name: 'API server', effect: 'HTTP and gRPC clients cannot connect' },
+      ...(isRare ? [{ ...servers, ...grpc }] : [])
+    ]
+  }
 }
 
 /** The needs of all roles in a cluster. */
@@ -137,14 +142,15 @@ function oneServer(sample: ClusterSample, role: 'entry' | 'api') {
   return { providers, code: 'ZONE_NEEDED', mayBeSingle: true } as const
 }
 
-/**
- * The nodes with an HTTP server, which the routing table does not list. A node that responds knows
- * best, because the others may have started with another configuration.
- */
-export function hostsOf({ nodes }: ClusterSample, role: 'entry' | 'api'): string[] {
-  const reports = nodes.flatMap(({ status }) => status ?? [])
-  return nodes.flatMap(({ id, status }) => {
-    const known = (status ? [status] : reports).flatMap(report => report.nodes)
-    return known.some(node => node.id === id && node.roles.includes(role)) ? id : []
-  })
+/** The nodes with an HTTP server, which the routing table does not list. */
+export function hostsOf(sample: ClusterSample, role: 'entry' | 'api'): string[] {
+  const ids = sample.nodes.map(({ id }) => id)
+  return ids.filter(id => reportsOn(sample, id).some(({ roles }) => roles.includes(role)))
+}
+
+/** A node that responds knows best, because the others may have another configuration. */
+function reportsOn({ nodes }: ClusterSample, id: string) {
+  const own = nodes.find(node => node.id === id)?.status
+  const reports = own ? [own] : nodes.flatMap(({ status }) => status ?? [])
+  return reports.flatMap(report => report.nodes.filter(node => node.id === id))
 }

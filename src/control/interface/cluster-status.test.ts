@@ -2,6 +2,7 @@ import type { RoutingTable } from '@ringset/routing-table'
 import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
 import { healthOf } from '../health/health.ts'
+import { interruptionsOf } from '../health/stop-safety.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import { clusterStatus } from './cluster-status.ts'
 
@@ -141,6 +142,21 @@ describe('cluster status', () => {
       clusterStatus(sample(...nodes)).nodes.map(({ zone }) => zone)
     expect(zonesIn(knowing, silent)).toEqual(['a', 'b'])
     expect(zonesIn(first, silent)).toEqual(['', ''])
+  })
+
+  it('names the last API server with a gRPC port as needed', () => {
+    const places = [false, true].map((lacksGrpc, i) => ({
+      id: `n${i + 1}`,
+      roles: ['api'],
+      lacksGrpc
+    }))
+    const nodes = places.map(({ id }) => ({
+      ...node(id, []),
+      status: statusWith({ nodeId: id, state: 'running', nodes: places })
+    }))
+    const ofApi = (id: string) =>
+      interruptionsOf(sample(...nodes), [id]).flatMap(({ text }) => (/API/.test(text) ? text : []))
+    expect([ofApi('n1'), ofApi('n2')]).toEqual([[expect.stringContaining('gRPC')], []])
   })
 
   it('shows moving slots with their present owners', () => {

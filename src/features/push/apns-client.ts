@@ -1,6 +1,7 @@
 import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import { type ClientHttp2Session, connect, type OutgoingHttpHeaders } from 'node:http2'
+import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { promisify } from 'node:util'
 import { type Clock, RingsetError, reasonOf } from '@ringset/base'
@@ -118,6 +119,6 @@ async function socketTo(url: URL): Promise<Duplex> {
   const tls = url.protocol === 'https:' ? { ALPNProtocols: ['h2'] } : undefined
   const to = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) || 443 }
   if (proxy === undefined) return await dialServer(to, tls)
-  const options = { ...to, ...tls, servername: url.hostname }
+  const options = { ...to, ...tls, servername: isIP(to.host) ? '' : to.host }
   return await promisify<Duplex>(done => new TunnelAgent(proxy).createConnection(options, done))()
 }

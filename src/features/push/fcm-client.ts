@@ -24,6 +24,39 @@ const serviceAccount = z.object({
 })
 const scope = 'https://www.googleapis.com/auth/firebase.messaging'
 
+/**
+ * FCM collapses all messages with a `notification` for an offline Android device into one, and
+ * throttles them. It does neither with a data message, which the app must show itself.
+ */
+export function fcmMessage(
+  { address, dataOnly }: Pick<Subscription, 'address' | 'dataOnly'>,
+  payload: PushPayload,
+  wallMs: number
+): object {
+  const ttlMs = lifetimeMsOf(payload, wallMs)
+  const expiresAt = ttlMs && Math.ceil((wallMs + ttlMs) / 1_000)
+  const tag = collapseKeyOf(payload)
+  const message = fittedAlert(payload, (alert, facts) => {
+    const data = { ringset: JSON.stringify(facts) }
+    const sound = payload.type === 'withdrawn' ? {} : { sound: 'default' }
+    return {
+      ...(!dataOnly && { notification: alert }),
+      data,
+      android: {
+        priority: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
+        ttl: `${Math.floor(ttlMs / 1_000)}s`,
+        ...(dataOnly ? { data: { ...data, ...alert, tag } } : { notification: { tag } })
+      },
+      // The settings for Android do not apply to an iPhone that is reached through FCM.
+      apns: {
+        headers: { 'apns-collapse-id': tag, 'apns-expiration': `${expiresAt}` },
+        payload: { aps: { ...sound, ...(dataOnly && { alert }) } }
+      }
+    }
+  })
+  return { token: address, ...message }
+}
+
 /** Sends notifications through the HTTP v1 interface of Firebase Cloud Messaging. */
 export class FcmClient implements PushClient {
   readonly payloadBytes = Number.POSITIVE_INFINITY
@@ -39,36 +72,16 @@ export class FcmClient implements PushClient {
     this.#clock = clock
   }
 
-  async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
+  async send(subscription: Subscription, payload: PushPayload): Promise<Delivery> {
     const { fcm } = this.#config
-    const ttlMs = lifetimeMsOf(payload, this.#clock.wallMs())
-    const expiresAt = ttlMs && Math.ceil((this.#clock.wallMs() + ttlMs) / 1_000)
-    const tag = collapseKeyOf(payload)
-    const message = fittedAlert(payload, (notification, facts) => ({
-      notification,
-      data: { ringset: JSON.stringify(facts) },
-      android: {
-        priority: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
-        ttl: `${Math.floor(ttlMs / 1_000)}s`,
-        notification: { tag }
-      },
-      // The settings for Android do not apply to an iPhone that is reached through FCM.
-      apns: {
-        headers: { 'apns-collapse-id': tag, 'apns-expiration': `${expiresAt}` },
-        payload: { aps: payload.type === 'withdrawn' ? {} : { sound: 'default' } }
-      }
-    }))
+    const message = fcmMessage(subscription, payload, this.#clock.wallMs())
     const token = this.#token.get(this.#clock.wallMs())
     const headers = { authorization: `Bearer ${await token}`, 'content-type': 'application/json' }
     const url = new URL(
       `/v1/projects/${this.#project}/messages:send`,
       fcm.url ?? 'https://fcm.googleapis.com'
     )
-    const answer = await this.#post(
-      url,
-      headers,
-      JSON.stringify({ message: { token: address, ...message } })
-    )
+    const answer = await this.#post(url, headers, JSON.stringify({ message }))
     const reason = wordIn(answer, 'errorCode') || wordIn(answer, 'status')
     // A 404 alone does not remove the subscription: it may refer to the project.
     const delivery = deliveryOf(answer, reason === 'UNREGISTERED', reason)

@@ -46,7 +46,12 @@ const newSubscription = z.union([
     }),
     showsText
   }),
-  z.object({ service: z.enum(['apns', 'fcm']), token: address, showsText })
+  z.object({
+    service: z.enum(['apns', 'fcm']),
+    token: address,
+    showsText,
+    dataOnly: z.boolean().optional()
+  })
 ])
 
 function isPublicKey(text: string): boolean {
@@ -158,6 +163,7 @@ export class PushService {
       sinksOf(config).length > 0
     ) {
       subscription = { ...common, service: body.service, address: body.token }
+      if (body.dataOnly && body.service === 'fcm') subscription.dataOnly = true
     } else throw new RingsetError('PUSH_DISABLED', `\`push.${body.service}\` is not configured`)
     await this.#subscriptions.add(uid, subscription)
     return describe(subscription)

@@ -29,6 +29,16 @@ export interface WebPushOptions {
   readonly clock: Clock
 }
 
+/**
+ * A notification replaces a pending one with the same topic. A call must not be replaced. Google
+ * keeps only four topics for a device, and delays pushes with a topic for minutes after the 20th.
+ */
+export function topicOf(address: string, auth: string, payload: PushPayload): string | undefined {
+  if (payload.call || /\.google(apis)?\.com$/.test(new URL(address).hostname)) return undefined
+  // The HMAC hides the session id from the push service.
+  return createHmac('sha256', auth).update(payload.session).digest('base64url').slice(0, 32)
+}
+
 /** Encrypts, signs and sends Web Push requests (RFC 8030, 8291 and 8292). */
 export class WebPushClient implements PushClient {
   /** RFC 8291 encryption adds 103 bytes. */
@@ -55,15 +65,10 @@ export class WebPushClient implements PushClient {
     const authorization = await this.#signature(new URL(address).origin)
     const { encrypt } = await import('web-push')
     const body = encrypt(p256dh, auth, JSON.stringify(payload), 'aes128gcm').cipherText
-    // A new notification replaces a pending one with the same topic. The HMAC hides the session id
-    // from the push service.
-    const topic = createHmac('sha256', auth)
-      .update(payload.session)
-      .digest('base64url')
-      .slice(0, 32)
+    const topic = topicOf(address, auth, payload)
     const headers = {
       authorization,
-      topic,
+      ...(topic && { topic }),
       // Microsoft's service refuses 0.
       ttl: Math.max(1, Math.floor(lifetimeMsOf(payload, this.#options.clock.wallMs()) / 1_000)),
       urgency: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',

@@ -44,7 +44,9 @@ export class NodeDirectory implements Role {
       }
       const hasReplicas = node?.roles.some(role => 'replica' in role) ?? false
       const roles = [...new Set(node?.roles.map(({ role }) => role))]
-      return { id, controlAddress, zone, hasReplicas, roles }
+      const apis = node?.roles.filter(role => role.role === 'api') ?? []
+      const lacksGrpc = apis.length > 0 && apis.every(({ grpcPort }) => grpcPort === undefined)
+      return { id, controlAddress, zone, hasReplicas, roles, lacksGrpc }
     })
   }
 

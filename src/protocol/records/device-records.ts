@@ -57,6 +57,8 @@ const subscription = z.object({
   /** The RFC 8291 encryption keys. Used only for `web`. */
   keys: z.object({ p256dh: z.string(), auth: z.string() }).optional(),
   showsText: z.boolean(),
+  /** For `fcm`: an Android app gets data messages, and shows them itself. */
+  dataOnly: z.boolean().optional(),
   /** When the user was authenticated. A later sign-out or ban ends the subscription. */
   signInId: z.number(),
   keyStamp: z.string().optional(),

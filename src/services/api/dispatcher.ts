@@ -18,7 +18,7 @@ import {
 import type { RecordRequest } from '@ringset/protocol/features'
 import { afterEffect, prices } from '@ringset/protocol/packets'
 import { probePrefix } from '@ringset/protocol/records'
-import { tenantOf } from '@ringset/routing-table'
+import { isDrained, tenantOf } from '@ringset/routing-table'
 import { LRUCache } from 'lru-cache'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
@@ -232,6 +232,17 @@ export class Dispatcher {
       tenant: (uid === undefined ? caller?.tenant : tenantOf(uid, tenants))?.id,
       reason: problem?.reason
     })
+  }
+
+  /** Whether a load balancer should send calls to this server. */
+  isServing(): boolean {
+    const { table } = this.#ports.table()
+    try {
+      this.#options.refuseIfIsolated?.()
+    } catch {
+      return false
+    }
+    return table !== undefined && !isDrained(table, this.#options.nodeId)
   }
 
   /** Ends pending long polls and stops the features' background work. */

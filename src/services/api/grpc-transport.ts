@@ -25,6 +25,7 @@ import {
 import { binaryAnswers } from './answers/answer-pieces.ts'
 import { requestBytes } from './callers.ts'
 import type { Dispatcher } from './dispatcher.ts'
+import { checkHealth, healthPath } from './grpc-health.ts'
 import { Http2Frames } from './http2-frames.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
 import { reflect, reflectionPaths } from './reflection.ts'
@@ -177,6 +178,7 @@ export class GrpcTransport {
     for (const path of reflectionPaths) {
       grpc.register(path, this.#reflect.bind(this, connection), same, same, 'bidi')
     }
+    grpc.register(healthPath, this.#health.bind(this, connection), same, same, 'clientStream')
     const input = this.#pacer.pace(socket, connection.origin).on('error', ignoreError)
     closingWhenDead(input)
     Object.assign(connection, { grpc, input })
@@ -237,6 +239,22 @@ export class GrpcTransport {
     }
   }
 
+  /** Needs no key, because probes have none. Their connection keeps the limits of a stranger's. */
+  async #health(
+    connection: Connection,
+    stream: Stream,
+    done: sendUnaryData<Buffer>
+  ): Promise<void> {
+    try {
+      const request = await firstMessage(stream)
+      this.#addUnread(connection, -prefixBytes - request.length)
+      const response = checkHealth(request, this.#dispatcher.isServing())
+      done(response ? null : { code: status.NOT_FOUND }, response)
+    } catch {
+      done({ code: status.INVALID_ARGUMENT })
+    }
+  }
+
   async #serve(
     connection: Connection,
     method: DescMethod,
@@ -285,7 +303,7 @@ export class GrpcTransport {
  */
 function dispose(grpc: Server): void {
   grpc.forceShutdown()
-  for (const path of [...ServerApi.methods.map(grpcPathOf), ...reflectionPaths]) {
+  for (const path of [...ServerApi.methods.map(grpcPathOf), ...reflectionPaths, healthPath]) {
     grpc.unregister(path)
   }
 }

@@ -25,6 +25,7 @@ import { eventually } from '../../support/eventually.ts'
 import { featureCoverage } from '../../support/feature-coverage.ts'
 import { declaredMethods } from '../../support/method-examples.ts'
 
+const healthPath = '/grpc.health.v1.Health/Check'
 const allScopes = Object.keys(apiScopes)
 let cluster: ApiCluster
 let keys: KeyOperator
@@ -340,6 +341,11 @@ describe('the server API', () => {
     await expect(send(listServices, 'x', reflection)).rejects.toMatchObject({
       code: status.UNAUTHENTICATED
     })
+    const health = (service: string) =>
+      send(Buffer.from([10, service.length, ...Buffer.from(service)]), '', healthPath)
+    const serving = Buffer.from([8, 1])
+    expect([await health(''), await health(ServerApi.typeName)]).toEqual([serving, serving])
+    await expect(health('other')).rejects.toMatchObject({ code: status.NOT_FOUND })
     client.close()
   })
 })

@@ -2418,6 +2418,8 @@ export interface SubscribePushRequest {
   readonly token?: string | undefined
   /** Whether notifications contain the message. Default: true. */
   readonly showsText?: boolean | undefined
+  /** For FCM: an Android app gets data messages, which it must show itself. Google neither collapses nor throttles them. */
+  readonly dataOnly?: boolean | undefined
 }
 
 /** A subscribed device. */

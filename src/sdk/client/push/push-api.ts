@@ -15,6 +15,8 @@ export type PushTarget =
 export interface SubscribeOptions extends CallOptions {
   /** Whether notifications contain the message, if the operator allows it. Default: true. */
   readonly showsText?: boolean | undefined
+  /** For FCM: an Android app gets data messages, which it must show itself. */
+  readonly dataOnly?: boolean | undefined
 }
 
 /** A device that gets push notifications. */

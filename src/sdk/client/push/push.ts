@@ -36,7 +36,7 @@ export class Push {
    * each start: that extends the subscription. Rejects with ADDRESS_FORBIDDEN and BAD_REQUEST.
    */
   async subscribe(target: PushTarget, options: SubscribeOptions = {}): Promise<PushDevice> {
-    const { showsText, ...call } = options
+    const { showsText, dataOnly, ...call } = options
     // Pick the known fields, because the server rejects a browser subscription's other fields.
     const { endpoint, keys, service, token }: Record<string, unknown> = target
     const body = {
@@ -45,7 +45,8 @@ export class Push {
       keys,
       service,
       token,
-      showsText
+      showsText,
+      dataOnly
     }
     return await this.#post('subscribe-push', body, call)
   }

@@ -94,8 +94,9 @@ export function fittedAlert<T>(
     defaultTexts[facts.type]
   const group = title ?? (isGroup(facts.session) ? parseSession(facts.session).routingKey : '')
   const heading = cutText([fromName ?? facts.from, group].filter(Boolean).join(' · '), headingBytes)
-  const roomBytes =
-    notificationLimits.payloadBytes - jsonBytes(wrap({ title: heading, body: '' }, facts))
+  const bytesWith = (body: string): number => jsonBytes(wrap({ title: heading, body }, facts))
+  const copies = bytesWith('.') - bytesWith('')
+  const roomBytes = (notificationLimits.payloadBytes - bytesWith('')) / copies
   return wrap({ title: heading, body: cutText(shown, roomBytes) }, facts)
 }
 

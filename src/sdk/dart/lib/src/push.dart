@@ -27,9 +27,18 @@ interface class Push {
   final Replica _replica;
 
   /// Subscribes with the [token] of an application. Without [showsText], notifications lack the
-  /// message.
-  Future<void> subscribe(PushService service, String token, {bool showsText = true}) =>
-      _send('subscribe-push', {'service': service.name, 'token': token, 'showsText': showsText});
+  /// message. With [dataOnly], FCM sends Android data messages, which the application must show.
+  Future<void> subscribe(
+    PushService service,
+    String token, {
+    bool showsText = true,
+    bool dataOnly = false,
+  }) => _send('subscribe-push', {
+    'service': service.name,
+    'token': token,
+    'showsText': showsText,
+    if (dataOnly) 'dataOnly': true,
+  });
 
   /// Subscribes with an [endpoint] of UnifiedPush, and its keys in Base64url (RFC 8291).
   Future<void> subscribeEndpoint(
