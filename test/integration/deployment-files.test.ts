@@ -168,6 +168,21 @@ it('ringset and nginx accept their configurations in the chart', () => {
   run('nginx', '-t', '-g', module, '-e', 'stderr', '-c', join(proxy, 'nginx.conf'))
 })
 
+it('the chart offers TCP with TLS, and listens on IPv6 if the pods have it', () => {
+  const manifests = chart('tcp=true', 'sets=2', 'proxy.networks={fd00::/8}')
+  const { config, problems } = checkConfigText(fileOf(manifests, 'cluster.yaml'))
+  expect(problems).toEqual([])
+  expect(config!.nodes[2]).toMatchObject({ listenHost: '::', monitorHost: '::' })
+  expect(config!.nodes[2]!.roles.at(-1)).toMatchObject({
+    tcpPort: 7202,
+    tcpAddress: 'tls://chat.example.com:10302'
+  })
+  const nginx = fileOf(manifests, 'nginx.conf')
+  expect(nginx).toMatch(/listen \[::\]:10302 ssl.*\s+proxy_pass chat-2:7202;/)
+  expect(nginx).toContain('listen [::]:8443')
+  expect(JSON.stringify(manifests)).toContain('{"name":"tls-s2-t3","port":10302}')
+})
+
 it('the proxy tells an EventSource to come again while no server is reachable', async () => {
   const [port, closed] = await freePorts(2)
   const proxy = join(folder, 'lonely-proxy')
@@ -241,7 +256,7 @@ it('the API server of Kubernetes accepts the chart for restricted pods; upgrades
   const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
   await call('/api/v1/namespaces', { metadata: { name: 'chat', labels } })
   const manifests = [
-    ...chart('mqtt=false'),
+    ...chart('mqtt=false', 'tcp=true'),
     ...chart(...variant, 'cores=8', 'restore.backup=b', 'restore.label=l')
   ]
   for (const manifest of manifests) {

@@ -24,6 +24,8 @@ cores: 2
 processes: ""
 # Accepts MQTT over TLS at port 8883 of the public name.
 mqtt: true
+# Accepts TCP with TLS at the public name. The gateway of set 2 in the third pod has the port 10302.
+tcp: false
 # Merged into the configuration. Users sign in with built-in accounts, unless it has for example
 # `entry: { signIn: oidc, oidc: { ... } }`.
 # Users can send files only with a store that all pods share: `files: { s3: { ... } }`.
@@ -81,6 +83,7 @@ proxy:
   serviceType: LoadBalancer
   serviceAnnotations: {}
   # The pod networks. Nodes trust the client addresses that these forward.
+  # If one is an IPv6 network, nginx and the nodes also listen on IPv6.
   networks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
   resources:
     requests: { cpu: 250m, memory: 512Mi }

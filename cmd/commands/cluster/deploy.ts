@@ -65,6 +65,7 @@ interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions, 
   readonly name: string
   readonly proxies?: string[]
   readonly mqtt: boolean
+  readonly tcp?: true
   readonly behind?: Setup['behind']
 }
 
@@ -137,6 +138,7 @@ export function configureDeploy(command: Command): void {
       wordList
     )
     .option('--no-mqtt', 'do not accept MQTT at port 8883')
+    .option('--tcp', 'accept TCP with TLS, at a port from 10101 for each gateway')
   withExample(withJson(withStore(init)), example).action(create)
   const update = command
     .command('update')
@@ -193,6 +195,8 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
     throw new RingsetError('USAGE', 'specify either --acme or --certificate, not both')
   if (acme && behind)
     throw new RingsetError('USAGE', `omit --acme: ${behind} provides the certificate`)
+  if (options.tcp && behind && !files)
+    throw new RingsetError('USAGE', `--tcp needs --certificate, because it bypasses ${behind}`)
   if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {
     throw new RingsetError('USAGE', 'specify the public URL with --public-url')
   }

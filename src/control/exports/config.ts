@@ -63,6 +63,7 @@ export {
 export {
   type StoreAccess,
   storeAccessSchema,
+  storePorts,
   volumesSchema
 } from '../config/guarantees/store-access.ts'
 export { ownSupervisor } from '../config/guarantees/supervisors.ts'

@@ -197,10 +197,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     assert(this.#events === undefined || this.#events === events, 'a listener serves one transfer')
     this.#events = events
     const server = createServer({ noDelay: true }, socket => {
-      // MQTT has no `X-Forwarded-For`, so the generated proxy sends the client's address in a PROXY
-      // header.
+      // MQTT and TCP have no `X-Forwarded-For`, so the generated proxy sends the client's address
+      // in a PROXY header.
       const mayHaveHeader =
-        at.scheme === 'mqtts' && this.#origins.isExempt(socket.remoteAddress ?? '')
+        ['mqtts', 'tls'].includes(at.scheme) && this.#origins.isExempt(socket.remoteAddress ?? '')
       this.#addresses.find(socket, address => this.#accept(socket, at, address), mayHaveHeader)
     })
     this.#servers.push(server)

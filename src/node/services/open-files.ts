@@ -23,6 +23,7 @@ export function openFiles(
     tokenKeys: parts.secrets.tokenKeys,
     records: routes.records,
     mustAcceptUploads: () => parts.promises.store.mustAcceptUploads(),
+    confirmUpload: path => parts.promises.store.confirm(path),
     checkUpload: (uid, session) => asUser!(uid).checkUpload(session),
     entryHost: entryHostOf(parts),
     someFiles: () => someFiles(parts, routes),

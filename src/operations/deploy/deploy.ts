@@ -276,11 +276,17 @@ export async function addressesOf(host: string): Promise<string[]> {
   if (found.length === 0 || host === 'localhost' || !found.every(isLoopback)) {
     return found.filter(address => !isLoopback(address))
   }
-  const own = Object.values(networkInterfaces())
+  const external = Object.values(networkInterfaces())
     .flatMap(list => list ?? [])
-    .filter(({ internal, family }) => !internal && family === 'IPv4')
-    .map(({ address }) => address)
-  const published = await new Resolver({ timeout: 2_000, tries: 1 }).resolve4(host).catch(() => [])
+    .filter(({ internal, scopeid }) => !internal && !scopeid)
+  const hasIpv4 = external.some(({ family }) => family === 'IPv4')
+  const own = external.flatMap(({ family, address }) =>
+    hasIpv4 && family !== 'IPv4' ? [] : address
+  )
+  const resolver = new Resolver({ timeout: 2_000, tries: 1 })
+  const published = await (hasIpv4 ? resolver.resolve4(host) : resolver.resolve6(host)).catch(
+    () => []
+  )
   const both = published.filter(address => own.includes(address))
   return both.length > 0 ? both : own.slice(0, 1)
 }

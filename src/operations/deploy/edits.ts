@@ -1,9 +1,9 @@
 import { isIP } from 'node:net'
 import { RingsetError } from '@ringset/base'
-import { type ClusterConfigInput, checkConfigText } from '@ringset/control/config'
+import { type ClusterConfigInput, checkConfigText, storePorts } from '@ringset/control/config'
 import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml'
-import { bucket, storePorts } from './seaweedfs.ts'
-import { publicAddresses } from './templates.ts'
+import { bucket } from './seaweedfs.ts'
+import { everyAddress, publicAddresses } from './templates.ts'
 
 /** An idempotent configuration edit. */
 export interface ConfigEdit {
@@ -43,7 +43,10 @@ export function edited(text: string, edit: ConfigEdit): string {
   const nodes = document.get('nodes') as YAMLSeq<YAMLMap>
   if (edit.turn) document.setIn(['calls', 'turn'], document.createNode(edit.turn))
   if (edit.domain) moveDomain(document, edit.domain)
-  if (edit.moveHosts) moveHosts(nodes.items, edit.moveHosts)
+  if (edit.moveHosts) {
+    const { proxies = [] } = document.toJS().cluster ?? {}
+    moveHosts(nodes.items, edit.moveHosts, [...proxies, ...addProxies])
+  }
   if (edit.recipients)
     document.setIn(['backup', 'recipients'], document.createNode(edit.recipients))
   if (files !== undefined) {
@@ -106,7 +109,8 @@ function editSets(document: Document, edit: ConfigEdit): void {
 
 function moveHosts(
   nodes: readonly YAMLMap[],
-  { moves, publicHost }: NonNullable<ConfigEdit['moveHosts']>
+  { moves, publicHost }: NonNullable<ConfigEdit['moveHosts']>,
+  proxies: readonly string[]
 ): void {
   for (const node of nodes) {
     const host = moves.get(String(node.get('host')))
@@ -114,7 +118,7 @@ function moveHosts(
     node.set('host', host)
     // A name may resolve to loopback on its own machine, and a public address may be behind NAT.
     if (isIP(host) === 0 || host === publicHost || node.has('listenHost'))
-      node.set('listenHost', isIP(host) === 6 ? '::' : '0.0.0.0')
+      node.set('listenHost', everyAddress(host, proxies))
   }
 }
 
@@ -127,9 +131,11 @@ function moveDomain(document: Document, { url, origins }: NonNullable<ConfigEdit
   for (const role of rolesOf(document).filter(role => role.has('wsAddress'))) {
     const former = `//${new URL(String(role.get('wsAddress'))).hostname}:`
     role.set('wsAddress', publicAddresses(url, String(role.get('id'))).wsAddress)
-    const mqtt = role.get('mqttAddress')
-    if (typeof mqtt === 'string')
-      role.set('mqttAddress', mqtt.replace(former, `//${new URL(url).hostname}:`))
+    for (const field of ['mqttAddress', 'tcpAddress']) {
+      const address = role.get(field)
+      if (typeof address === 'string')
+        role.set(field, address.replace(former, `//${new URL(url).hostname}:`))
+    }
   }
 }
 

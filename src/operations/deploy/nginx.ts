@@ -5,11 +5,12 @@ import {
   hasSites,
   innerProxyPort,
   installed,
-  type NodeConfig
+  type NodeConfig,
+  storePorts
 } from '@ringset/control/config'
 import { nodeServerName } from '@ringset/net'
 import { hostsOf, type Setup } from './deploy-folder.ts'
-import { bucket, storePorts } from './seaweedfs.ts'
+import { bucket } from './seaweedfs.ts'
 import { gatewayPath, render } from './templates.ts'
 
 export interface ProxyOptions extends Setup {
@@ -38,6 +39,8 @@ const upstreamTimeouts = {
 
 /** The maximum number of local nodes that a proxy queries for drained zones. */
 const monitorsMax = 2
+
+const everywhere = ['0.0.0.0', '::']
 
 /** A placeholder, because an nginx upstream must have at least one server. */
 const noServer = '    server 127.0.0.1:7090 down;'
@@ -69,7 +72,7 @@ export function upstreamPorts(nginx: string): number[] {
 export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
   // Use loopback for local nodes, because a machine may be unable to reach its own public address.
   const nodes = config.nodes.map(node =>
-    node.host === options.host && node.listenHost === '0.0.0.0'
+    node.host === options.host && everywhere.includes(node.listenHost!)
       ? { ...node, host: '127.0.0.1' }
       : node
   )
@@ -107,7 +110,7 @@ function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
  * monitoring port.
  */
 export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | undefined {
-  const host = ['0.0.0.0', '::'].includes(monitorHost) ? '127.0.0.1' : monitorHost
+  const host = everywhere.includes(monitorHost) ? '127.0.0.1' : monitorHost
   return monitorPort === undefined ? undefined : `http://${hostPort(host, monitorPort)}`
 }
 
@@ -183,7 +186,7 @@ function nginxFile(
     ...nginxLimits(limits, cluster.proxies),
     servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
-    mqtt: nginxMqtt(nodes, url.hostname, common),
+    streams: nginxStreams(nodes, url.hostname, common),
     monitors: monitorUrls(own).join(' '),
     entries: entries.join('\n'),
     apis: apis.join('\n') || noServer,
@@ -217,26 +220,36 @@ function nginxLimits(limits: ClusterConfig['limits'], exemptNetworks: readonly s
   }
 }
 
-/** Routes to the gateways whose `mqttAddress` has the public name. Empty if there are none. */
-function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: object): string {
-  const prefix = `mqtts://${publicName}:`
-  const gateways: string[] = []
-  const listen = new Set<string>()
+/**
+ * Routes to the gateways whose `mqttAddress` or `tcpAddress` has the public name. Empty if there
+ * are none. Any gateway accepts any MQTT user, so those share one server.
+ */
+function nginxStreams(nodes: readonly NodeConfig[], publicName: string, common: object): string {
+  const streams = new Map<string, { targets: string[]; ports: Set<string> }>()
+  const add = (name: string, scheme: string, address: string | undefined, target: string): void => {
+    const prefix = `${scheme}://${publicName}:`
+    if (!address?.startsWith(prefix)) return
+    const { targets, ports } = streams.getOrInsert(name, { targets: [], ports: new Set() })
+    targets.push(target)
+    ports.add(address.slice(prefix.length))
+  }
   for (const node of nodes) {
     for (const role of node.roles) {
-      if (role.role !== 'transfer' || role.mqttPort === undefined) continue
-      if (!role.mqttAddress?.startsWith(prefix)) continue
+      if (role.role !== 'transfer') continue
+      const { id, mqttPort, mqttAddress, tcpPort, tcpAddress } = role
       // nginx treats a rejected client as a gateway failure.
-      gateways.push(serverLines(node, role.mqttPort, false))
-      listen.add(listenLines(role.mqttAddress.slice(prefix.length), ' ssl so_keepalive=on'))
+      if (mqttPort) add('mqtt', 'mqtts', mqttAddress, serverLines(node, mqttPort, false))
+      if (tcpPort)
+        add(`tcp_${id}`, 'tls', tcpAddress, `    server ${hostPort(node.host, tcpPort)};`)
     }
   }
-  if (gateways.length === 0) return ''
-  return render('nginx-mqtt.conf', {
-    gateways: gateways.join('\n'),
-    listen: [...listen].join('\n'),
-    ...common
+  const blocks = [...streams].map(([name, { targets, ports }]) => {
+    const listen = [...ports].map(port => listenLines(port, ' ssl so_keepalive=on')).join('\n')
+    return `  upstream ringset_${name} {\n${targets.join('\n')}\n  }\n  server {\n${listen}\n    proxy_pass ringset_${name};\n  }\n`
   })
+  return streams.size === 0
+    ? ''
+    : render('nginx-streams.conf', { servers: blocks.join(''), ...common })
 }
 
 /**

@@ -7,18 +7,13 @@ import {
   machinesOf,
   readKeyFile,
   type StoreAccess,
-  storeDataCentres
+  storeDataCentres,
+  storePorts
 } from '@ringset/control/config'
 import { pathsOf } from './deploy-folder.ts'
 import { keptAuthority } from './kept-authority.ts'
 import { quoted, render } from './templates.ts'
 
-/**
- * These ports must match cluster-configs/deploy/store. `proxy` is nginx's port, on loopback. Each
- * component serves gRPC on its port plus 10,000: with other numbers, the S3 server of 4.18 does not
- * find its filer.
- */
-export const storePorts = { proxy: 7060, master: 7061, volume: 7062, filer: 7063, s3: 7064 }
 /**
  * The components run as separate processes, because `weed server` 4.18 mistakes the same port on
  * another machine for its own.

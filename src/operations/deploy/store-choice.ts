@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/base'
-import { installed, readS3Key } from '@ringset/control/config'
+import { installed, readS3Key, storePorts } from '@ringset/control/config'
 import { changeSetup, pathsOf, write } from './deploy-folder.ts'
 import type { ConfigEdit } from './edits.ts'
-import { bucket, storeKeyName, storePorts } from './seaweedfs.ts'
+import { bucket, storeKeyName } from './seaweedfs.ts'
 
 /** A file store that several machines share. */
 export type StoreChoice =

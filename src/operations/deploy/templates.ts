@@ -19,12 +19,14 @@ export interface Layout {
   readonly proxies: readonly string[]
   /** Whether the public name accepts MQTT, at port 8883. Default: true. */
   readonly mqtt?: boolean
+  /** Whether the public name accepts TCP with TLS, at a port for each gateway. */
+  readonly tcp?: boolean | undefined
   /** A host that is a public address, which the provider may implement with NAT. */
   readonly publicHost?: string | undefined
 }
 
 /** A machine's part in the cluster layout. */
-export interface Machine extends Pick<Layout, 'publicUrl' | 'mqtt'> {
+export interface Machine extends Pick<Layout, 'publicUrl' | 'mqtt' | 'tcp' | 'proxies'> {
   readonly host: string
   /** Used in the machine's names and as its replica id. */
   readonly number: number
@@ -53,6 +55,8 @@ interface PlannedNode {
 
 export const gatewayPath = '/gateway/'
 const publicMqttPort = 8883
+/** A client must reach one particular gateway. That of set 2 on machine 3 has the port 10302. */
+const publicTcpPort = (machine: number, offset: number): number => 10_001 + 100 * machine + offset
 
 /** Renders a template from cluster-configs/deploy, substituting each `{{name}}`. */
 export function render(file: string, values: Readonly<Record<string, unknown>> = {}): string {
@@ -125,7 +129,7 @@ export function processPorts(offset: number): PlannedNode['ports'] {
 
 /** Plans a machine's nodes. The first node has the same name and ports in every layout. */
 function planNodes(machine: Machine): PlannedNode[] {
-  const { number, sets, publicUrl, mqtt = true } = machine
+  const { number, sets, publicUrl, mqtt = true, tcp } = machine
   const replica = `replica: ${number}${machine.joins ? ', join: true' : ''}`
   const roles = [
     `entry, id: e${number}, httpPort: 7080`,
@@ -151,16 +155,27 @@ function planNodes(machine: Machine): PlannedNode[] {
     const { wsAddress, mqttAddress } = publicAddresses(publicUrl, gateway)
     const ports = `wsPort: ${7131 + i}, wsAddress: "${wsAddress}", relayPort: ${7301 + i}`
     const mqttPorts = mqtt ? `, mqttPort: ${7251 + i}, mqttAddress: "${mqttAddress}"` : ''
-    target.push(`transfer, id: ${gateway}, set: ${set}, ${ports}${mqttPorts}`)
+    const tcpAddress = `tls://${new URL(publicUrl).hostname}:${publicTcpPort(number, i)}`
+    const tcpPorts = tcp ? `, tcpPort: ${7201 + i}, tcpAddress: "${tcpAddress}"` : ''
+    target.push(`transfer, id: ${gateway}, set: ${set}, ${ports}${mqttPorts}${tcpPorts}`)
     target.push(`logic, id: ${set}-l${number}, set: ${set}`)
   }
   return nodes
 }
 
+/**
+ * The address with which a node listens on all others. `::` includes IPv4, but fails if the kernel
+ * has no IPv6. So a name gets it only if a machine, and thus a proxy, has an IPv6 address.
+ */
+export function everyAddress(host: string, proxies: readonly string[]): string {
+  const addresses = isIP(host) === 0 ? proxies : [host]
+  return addresses.some(address => address.includes(':')) ? '::' : '0.0.0.0'
+}
+
 /** Returns the machine's YAML entries for the `nodes` list. */
 export function nodeLines(machine: Machine): string[] {
   const { host, number, listensEverywhere, zone = `machine-${number}` } = machine
-  const all = isIP(host) === 6 ? '"::"' : '0.0.0.0'
+  const all = everyAddress(host, machine.proxies).replace('::', '"::"')
   return planNodes(machine).flatMap(({ id, ports, roles }) => [
     `  - id: ${id}`,
     `    host: ${JSON.stringify(host)}`,

@@ -1,12 +1,12 @@
 import { hostPort, version } from '@ringset/base'
-import { type ClusterConfig, installed, type NodeConfig } from '@ringset/control/config'
+import { type ClusterConfig, installed, type NodeConfig, storePorts } from '@ringset/control/config'
 import { hostOf } from '@ringset/protocol'
 import { turnPort } from './coturn.ts'
 import type { Setup } from './deploy-folder.ts'
 import { monitoringPorts } from './monitoring.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
 import { listenPorts, monitorUrl, upstreamPorts } from './nginx.ts'
-import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
+import { storeCommand, storeParts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
 /** @param index the node's index on its machine. */

@@ -139,6 +139,17 @@ it('each filer writes the entry of the bucket, even if it has it from another on
   expect(writers).toEqual(hosts)
 })
 
+it('accepts a SeaweedFS that refuses to create an existing bucket', async () => {
+  const shell = async (_: string, script: string, commands = '') => {
+    if (script.endsWith('filer.sh check')) return ''
+    if (!commands.startsWith('s3.bucket.create')) return 'a:7062 ringset-files'
+    if (!script.endsWith('2>&1 || true')) throw new Error('exit code 1')
+    return 'error: bucket ringset-files already exists'
+  }
+  const site = { shell, onProgress: () => {}, timeoutMs: 0 } as unknown as Site
+  await expect(awaitStore(site, ['a'])).resolves.toBeUndefined()
+})
+
 it('a filer that misses changes is restarted once, before the bucket is created', async () => {
   const actions: string[] = []
   let failedChecks = 2

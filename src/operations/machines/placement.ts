@@ -227,7 +227,9 @@ function rarest(candidates: readonly string[], taken: readonly string[]): string
 function styleOf(config: ClusterConfig) {
   return {
     publicUrl: config.entry.publicUrl!,
-    mqtt: config.nodes.some(({ roles }) => roles.some(role => 'mqttPort' in role))
+    mqtt: config.nodes.some(({ roles }) => roles.some(role => 'mqttPort' in role)),
+    tcp: config.nodes.some(({ roles }) => roles.some(role => 'tcpAddress' in role)),
+    proxies: config.cluster.proxies
   }
 }
 

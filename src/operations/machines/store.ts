@@ -1,8 +1,8 @@
 import { counted, hostPort, RingsetError } from '@ringset/base'
 import { parseJson } from '@ringset/base/input'
-import { installed, machinesOf, storeDataCentres } from '@ringset/control/config'
+import { installed, machinesOf, storeDataCentres, storePorts } from '@ringset/control/config'
 import { readDeployment } from '../deploy/deploy.ts'
-import { bucket, storePorts } from '../deploy/seaweedfs.ts'
+import { bucket } from '../deploy/seaweedfs.ts'
 import { persist, type Site } from './site.ts'
 
 const querySeconds = 20
@@ -10,9 +10,14 @@ const dataFolder = '/var/lib/ringset-store'
 export const stopMaster = 'systemctl stop ringset-store-master.service'
 const logAdvice = 'check the firewall, and `journalctl -t ringset-store`'
 
+function shellCommand(seconds: number): string {
+  const addresses = `-master=127.0.0.1:${storePorts.master} -filer=127.0.0.1:${storePorts.filer}`
+  return `timeout -s KILL ${seconds} weed -logtostderr -config_dir=${installed.store} shell ${addresses}`
+}
+
 /**
- * Runs commands in the SeaweedFS shell. It exits with success even after an error, so callers must
- * check its output.
+ * Runs commands in the SeaweedFS shell. Older versions exit with success even after an error, so
+ * callers must check its output.
  */
 function weed(
   site: Site,
@@ -20,9 +25,7 @@ function weed(
   commands: string[],
   seconds = querySeconds
 ): Promise<string> {
-  const addresses = `-master=127.0.0.1:${storePorts.master} -filer=127.0.0.1:${storePorts.filer}`
-  const script = `timeout -s KILL ${seconds} weed -logtostderr -config_dir=${installed.store} shell ${addresses} ||
-    { echo SeaweedFS does not respond >&2; exit 1; }`
+  const script = `${shellCommand(seconds)} || { echo SeaweedFS does not respond >&2; exit 1; }`
   return site.shell(host, script, `${commands.join('\n')}\n`)
 }
 
@@ -122,13 +125,14 @@ async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise
 
 /**
  * An S3 server caches a missing bucket for 15 minutes, and may receive only the changes of its own
- * filer. So each filer rewrites the bucket's entry.
+ * filer. So each filer rewrites the bucket's entry. From 4.48 on, it refuses that.
  */
 async function writeBucket(site: Site, host: string, isFirst: boolean): Promise<void> {
-  const create = () => weed(site, host, [`s3.bucket.create -name ${bucket}`])
+  const script = `${shellCommand(querySeconds)} 2>&1 || true`
+  const create = () => site.shell(host, script, `s3.bucket.create -name ${bucket}\n`)
   if (!(await weed(site, host, ['s3.bucket.list'])).includes(bucket)) {
     if (isFirst) await create()
-  } else if ((await create()).includes('created bucket')) return
+  } else if (/created bucket|already exists/.test(await create())) return
   throw new RingsetError('FILE_STORE_FAILED', `SeaweedFS on ${host} has no bucket yet`)
 }
 

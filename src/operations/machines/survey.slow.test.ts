@@ -12,6 +12,7 @@ import {
   mustBeFit,
   mustKeepData,
   type Survey,
+  storeProblems,
   warnAboutSizes
 } from './survey.ts'
 
@@ -146,4 +147,15 @@ it('warns about a machine with other cores than planned, or too little memory', 
   expect(warnings({ cores: '2\n' }, unplanned)).toBe('')
   expect(warnings({ cores: '4\n' }, unplanned)).toContain('runs one process')
   expect(warnings({ cores: '4\n', data: '/var/lib/ringset/nodes' }, unplanned)).toBe('')
+})
+
+it.each([
+  ['', '', 'install the SeaweedFS'],
+  ['version 30GB 4.09  linux amd64\n', '', '4.09 is too old'],
+  ['version 8000GB 3.97 76452ab59 linux arm64\n', '', '3.97 is too old'],
+  ['version 30GB 4.09  linux amd64\n', '/var/lib/ringset-store\n', undefined],
+  ['version 30GB 4.18  linux amd64\n', '', undefined],
+  ['version 30GB 4.100 14ec26e linux amd64\n', '', undefined]
+])('judges SeaweedFS %j with the data %j', (weed, data, problem) => {
+  expect(storeProblems({ weed, data })).toEqual(problem ? [expect.stringContaining(problem)] : [])
 })

@@ -7,7 +7,8 @@ import {
   dataFolder,
   installed,
   type NodeConfig,
-  portsOf
+  portsOf,
+  storePorts
 } from '@ringset/control/config'
 import { textOf } from '@ringset/control/machine'
 import { pemBlocks } from '@ringset/net'
@@ -18,7 +19,6 @@ import { monitoringPorts } from '../deploy/monitoring.ts'
 import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
 import { coresWarning } from '../deploy/processes.ts'
 import { differences, parseSources, readRevisions, readSources } from '../deploy/revisions.ts'
-import { storePorts } from '../deploy/seaweedfs.ts'
 import { type Archive, commandOf } from './archive.ts'
 import { earlierConfig } from './earlier-config.ts'
 import type { Shell } from './shell.ts'
@@ -38,7 +38,7 @@ const questions = {
   processes: `find /proc/[0-9]*/exe -lname '${installed.programs}/*' -printf '%p %l\\n'`,
   serviceFiles:
     'cd /etc/ringset && find store turn ../systemd/system/ringset-proxy.service -type f -exec sha256sum {} +',
-  weed: 'command -v weed',
+  weed: 'weed version',
   platform: 'uname -sm',
   cores: 'nproc',
   memory: 'grep MemTotal /proc/meminfo',
@@ -245,6 +245,18 @@ function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
   ]
 }
 
+/** Older versions lack options and shell commands that a deployment uses. */
+const oldestStore = '4.18'
+
+export function storeProblems({ weed, data }: Pick<Survey, 'weed' | 'data'>): string[] {
+  const found = /^version \S+ (\d+\.\d+)/m.exec(weed)?.[1]
+  if (found === undefined) return ['install the SeaweedFS `weed` binary first']
+  // A store that is in use must not block its own repair or upgrade.
+  const isInUse = data.includes('ringset-store')
+  const isOld = found.localeCompare(oldestStore, 'en', { numeric: true }) < 0
+  return isOld && !isInUse ? [`SeaweedFS ${found} is too old: install ${oldestStore} or later`] : []
+}
+
 /** Throws MACHINE_UNFIT with all problems. @param storeHosts the SeaweedFS machines. */
 export function mustBeFit(
   site: Site,
@@ -257,9 +269,7 @@ export function mustBeFit(
     [
       ...programProblems(site, found),
       ...portProblems(found, portsOn(config, setup, found.host)),
-      ...(setup.seaweedfs?.includes(found.host) && found.weed === ''
-        ? ['install the SeaweedFS `weed` binary first']
-        : []),
+      ...(setup.seaweedfs?.includes(found.host) ? storeProblems(found) : []),
       // Run these checks only on a new machine, so that they cannot block the repair of one in use.
       ...(found.data === '' ? newMachineProblems(found, config) : [])
     ].map(text => `${found.host}: ${text}`)

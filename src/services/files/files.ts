@@ -33,6 +33,8 @@ export interface FilesOptions extends OwnerOptions {
   readonly metrics: Metrics
   /** Rejects with FILE_STORE_FAILED if the store is known to be unable to write. */
   mustAcceptUploads?(): Promise<void>
+  /** See `S3Store`. */
+  readonly confirmUpload?: (path: string) => Promise<void>
   /** Sends a request to the set that owns the slot of `key`. */
   call(
     key: string,
@@ -92,7 +94,7 @@ export class Files {
     const seats = uploadLimits.uploadsPerUser
     this.#uploads = new Limiter('uploads', limiterEnv(options), 0, { seats })
     if (settings.s3.url !== undefined) {
-      this.store = new OwnedStore(new S3Store(settings.s3), true, options)
+      this.store = new OwnedStore(new S3Store(settings.s3, options.confirmUpload), true, options)
     } else if (missingFileStore(config) === undefined) {
       this.folder = new FolderStore({ ...options, settings, directory })
       this.store = new OwnedStore(this.folder, settings.folder !== undefined, options)

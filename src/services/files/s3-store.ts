@@ -30,13 +30,16 @@ export class S3Store implements RawStore {
   readonly location: string
   readonly #settings: S3Settings
   readonly #client: S3Client
+  readonly #confirm: ((path: string) => Promise<void>) | undefined
   /** The most recent response that contained the ownership marker. */
   #marker: HttpAnswer | undefined
   #place: BucketPlace | undefined
   /** Set once the store has asked for checksums. Not all stores can read one after the content. */
   #needsChecksums = false
 
-  constructor(settings: S3Settings) {
+  /** @param confirm waits until the object at a URL's path survives the loss of a machine. */
+  constructor(settings: S3Settings, confirm?: (path: string) => Promise<void>) {
+    this.#confirm = confirm
     this.#settings = settings
     this.location = settings.url!
     this.#client = new S3Client({
@@ -58,6 +61,7 @@ export class S3Store implements RawStore {
     // Use a harmless content type in case the bucket is accidentally made public.
     const headers = { ...request.headers, 'content-type': 'application/octet-stream' }
     await this.#request(id, { ...request, headers })
+    await this.#confirm?.(objectUrl(this.location, id).pathname)
   }
 
   async copy(fromId: string, toId: string): Promise<void> {
@@ -69,6 +73,7 @@ export class S3Store implements RawStore {
     const { name, prefix } = this.#place
     const headers = { 'x-amz-copy-source': `/${name}/${prefix}${fromId}` }
     await this.#request(toId, { method: 'PUT', headers })
+    await this.#confirm?.(objectUrl(this.location, toId).pathname)
   }
 
   /** A key that may not list the bucket cannot learn its name, which a copy by the store needs. */

@@ -8,6 +8,7 @@
 # If the file FOLDER/systemd exists, each machine runs the real systemd instead of the last two.
 # If FOLDER/archives exists, `ringset` is not on the PATH, and each machine has its own /opt and
 # /usr/local/bin.
+# If FOLDER/ipv6 exists, the network has only IPv6.
 # If FOLDER/debian links to a Debian root, each machine boots its own copy of that.
 set -eu
 repository=$1 node=$2 folder=$3 script=$4 seconds=$5
@@ -41,6 +42,8 @@ done
 export PATH=/mnt/bin:/usr/sbin:/usr/bin:/sbin:/bin
 [[ ! -e $folder/archives ]] || PATH=/usr/local/bin:$PATH
 cd /mnt/operator
+network=10.99.0. size=/24
+[[ ! -e $folder/ipv6 ]] || network=fd00:99:: size='/64 nodad'
 
 hosts() {
   local entry
@@ -48,14 +51,14 @@ hosts() {
   for entry in "${machines[@]}"; do
     # As on Debian, the name of a machine means loopback on that machine.
     [[ ${entry#*:} == "$1" ]] && echo "127.0.1.1 $1.example.com" ||
-      echo "10.99.0.${entry%:*} ${entry#*:}.example.com"
+      echo "$network${entry%:*} ${entry#*:}.example.com"
   done
-  printf '10.99.0.%s chat.example.com\n' 1 2 3
+  printf "$network%s chat.example.com\n" 1 2 3
 }
 
 ip link set lo up
 ip link add switch type bridge
-ip address add 10.99.0.100/24 dev switch
+ip address add ${network}100$size dev switch
 ip link set switch up
 for entry in "${machines[@]}"; do
   name=${entry#*:} home=/mnt/machines/${entry#*:}.example.com
@@ -87,7 +90,7 @@ for entry in "${machines[@]}"; do
   fi
   ip link add "port-$name" type veth peer name eth0 netns "$(<"$home/pid")"
   ip link set "port-$name" master switch up
-  nsenter --net --target "$(<"$home/pid")" sh -c "ip link set lo up; ip address add 10.99.0.${entry%:*}/24 dev eth0; ip link set eth0 up"
+  nsenter --net --target "$(<"$home/pid")" sh -c "ip link set lo up; ip address add $network${entry%:*}$size dev eth0; ip link set eth0 up"
 done
 hosts none >/mnt/hosts
 mount --bind /mnt/hosts /etc/hosts

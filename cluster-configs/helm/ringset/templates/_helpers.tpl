@@ -50,10 +50,16 @@ capabilities: { drop: [ALL] }
 {{- end }}
 {{- end }}
 
+{{/* The public port of a gateway for TCP, from the indexes of its pod and its set. */}}
+{{- define "ringset.tcpPort" -}}
+{{ add 10101 (mul 100 (first .)) (last .) }}
+{{- end }}
+
 {{/* The configuration before `.Values.config` is merged into it. */}}
 {{- define "ringset.topology" -}}
 {{- $name := .Release.Name }}
 {{- $nodes := include "ringset.podNodes" . | fromYamlArray }}
+{{- $everywhere := ternary "::" "0.0.0.0" (contains ":" (toJson .Values.proxy.networks)) }}
 cluster:
   name: {{ $name | quote }}
   origins: [{{ .Values.publicUrl | quote }}]
@@ -81,13 +87,13 @@ nodes:
 {{- range $node := $nodes }}
   - id: {{ $name }}-{{ $i }}{{ .suffix }}
     host: {{ $name }}-{{ $i }}.{{ $name }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
-    listenHost: 0.0.0.0
+    listenHost: {{ $everywhere | quote }}
     zone: pod-{{ $i }}
     peerPort: {{ .peer }}
     controlPort: {{ .control }}
     monitorPort: {{ .monitor }}
     {{- /* The probes come from outside the pod. The NetworkPolicy keeps others out. */}}
-    monitorHost: 0.0.0.0
+    monitorHost: {{ $everywhere | quote }}
     roles:
       {{- if not .suffix }}
       - { role: arbiter, replica: {{ $replica }}, join: {{ $join }} }
@@ -109,6 +115,10 @@ nodes:
         {{- if $.Values.mqtt }}
         mqttPort: {{ add 7251 $s }}
         mqttAddress: mqtts://{{ (urlParse $.Values.publicUrl).hostname }}:8883
+        {{- end }}
+        {{- if $.Values.tcp }}
+        tcpPort: {{ add 7201 $s }}
+        tcpAddress: tls://{{ (urlParse $.Values.publicUrl).hostname }}:{{ include "ringset.tcpPort" (list $i $s) }}
         {{- end }}
         {{- if lt $i (len $.Values.relays.hosts) }}
         relayPort: {{ add 7301 $s }}
@@ -163,6 +173,7 @@ volumeMounts:
 {{/* As the file of `ringset deploy init`. nginx resolves the Service of each pod at its start. */}}
 {{- define "ringset.nginx" -}}
 {{- $connections := min 65535 (dig "limits" "connectionsPerAddress" 10000 .Values.config) }}
+{{- $hasIpv6 := contains ":" (toJson .Values.proxy.networks) }}
 {{- $hasFailover := gt (int .Values.replicas) 1 }}
 {{- $rate := dig "limits" "requestsPerSecondPerAddress" 300 .Values.config | int | toString }}
 {{- /* Behind an ingress controller, all users have the address of its pod. */}}
@@ -218,7 +229,7 @@ http {
   {{- end }}
   {{- end }}
   server {
-    listen 8443 ssl http2;
+    listen 8443 ssl http2;{{ if $hasIpv6 }} listen [::]:8443 ssl http2;{{ end }}
     http2_max_concurrent_streams 256;
     ssl_certificate public/tls.crt;
     ssl_certificate_key public/tls.key;
@@ -306,9 +317,25 @@ http {
     }
   }
 }
-{{- if .Values.mqtt }}
+{{- if or .Values.mqtt .Values.tcp }}
 stream {
   limit_conn_zone $binary_remote_addr zone=mqtt_addresses:16m;
+  limit_conn mqtt_addresses {{ $connections }};
+  limit_conn_log_level info;
+  ssl_certificate public/tls.crt;
+  ssl_certificate_key public/tls.key;
+  ssl_protocols TLSv1.2 TLSv1.3;
+  ssl_handshake_timeout 10s;
+  # The gateways limit the rate of connections, by the address in this header.
+  proxy_protocol on;
+  proxy_ssl on;
+  proxy_ssl_protocols TLSv1.3;
+  proxy_ssl_verify on;
+  proxy_ssl_trusted_certificate ca.pem;
+  proxy_ssl_name node.ringset.internal;
+  proxy_connect_timeout 2s;
+  proxy_timeout 2d;
+  {{- if .Values.mqtt }}
   upstream mqtt {
     {{- range $i := until (int .Values.replicas) }}
     {{- range until (int $.Values.sets) }}
@@ -318,24 +345,19 @@ stream {
     {{- end }}
   }
   server {
-    listen 8883 ssl so_keepalive=on;
-    ssl_certificate public/tls.crt;
-    ssl_certificate_key public/tls.key;
-    ssl_protocols TLSv1.2 TLSv1.3;
-    ssl_handshake_timeout 10s;
-    limit_conn mqtt_addresses {{ $connections }};
-    limit_conn_log_level info;
-    # The gateways limit the rate of connections, by the address in this header.
-    proxy_protocol on;
+    listen 8883 ssl so_keepalive=on;{{ if $hasIpv6 }} listen [::]:8883 ssl so_keepalive=on;{{ end }}
     proxy_pass mqtt;
-    proxy_ssl on;
-    proxy_ssl_protocols TLSv1.3;
-    proxy_ssl_verify on;
-    proxy_ssl_trusted_certificate ca.pem;
-    proxy_ssl_name node.ringset.internal;
-    proxy_connect_timeout 2s;
-    proxy_timeout 2d;
   }
+  {{- end }}
+  {{- range $i := until (ternary 0 (int .Values.replicas) (not .Values.tcp)) }}
+  {{- range until (int $.Values.sets) }}
+  {{- $port := include "ringset.tcpPort" (list $i .) }}
+  server {
+    listen {{ $port }} ssl so_keepalive=on;{{ if $hasIpv6 }} listen [::]:{{ $port }} ssl so_keepalive=on;{{ end }}
+    proxy_pass {{ $.Release.Name }}-{{ $i }}:{{ add 7201 . }};
+  }
+  {{- end }}
+  {{- end }}
 }
 {{- end }}
 {{- end }}

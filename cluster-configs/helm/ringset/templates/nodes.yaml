@@ -194,6 +194,9 @@ spec:
         {{- if .Values.mqtt }}
         - { port: 7251, endPort: {{ add 7250 .Values.sets }} }
         {{- end }}
+        {{- if .Values.tcp }}
+        - { port: 7201, endPort: {{ add 7200 .Values.sets }} }
+        {{- end }}
     {{- if .Values.relays.hosts }}
     - ports: [{ port: 7301, endPort: {{ add 7300 .Values.sets }} }]
     {{- end }}

@@ -21,6 +21,9 @@ spec:
     {{- if $.Values.mqtt }}
     - { name: mqtt-s{{ add1 . }}, port: {{ add 7251 . }} }
     {{- end }}
+    {{- if $.Values.tcp }}
+    - { name: tcp-s{{ add1 . }}, port: {{ add 7201 . }} }
+    {{- end }}
     {{- end }}
 ---
 {{- end }}
@@ -106,6 +109,11 @@ spec:
       targetPort: https
     {{- if .Values.mqtt }}
     - { name: mqtts, port: 8883, targetPort: mqtts }
+    {{- end }}
+    {{- range $i := until (ternary 0 (int .Values.replicas) (not .Values.tcp)) }}
+    {{- range until (int $.Values.sets) }}
+    - { name: tls-s{{ add1 . }}-t{{ add1 $i }}, port: {{ include "ringset.tcpPort" (list $i .) }} }
+    {{- end }}
     {{- end }}
 ---
 apiVersion: policy/v1
