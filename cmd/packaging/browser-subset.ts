@@ -4,11 +4,12 @@
  */
 
 import { globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { join } from 'node:path'
 import { errorCodes, toolErrors } from '@ringset/base'
 import { clientErrorCodes } from '@ringset/protocol/packets'
 import type { Plugin } from 'esbuild'
+import { parseAst } from 'rolldown/parseAst'
+import type { ESTree } from 'rolldown/utils'
 
 const root = join(import.meta.dirname, '../..')
 const deviceErrors = Object.entries(errorCodes).filter(([code]) => !(code in toolErrors))
@@ -46,22 +47,46 @@ function withBriefErrors(source: string): string {
   return replaced(source, /export const errorCodes = \{[^}]*\} as const/, table)
 }
 
-/** Removes each group of kinds in which none is for users. */
-async function withUserKinds(source: string, path: string): Promise<string> {
-  const named = namesIn('src/sdk/{client,calls}/**/*.ts')
+/** The name of the kind that a property declares: `NAME: kind(…)` or `...request('NAME', …)`. */
+const declaredKind = /^(?:([A-Z_]+): kind\(|\.\.\.request\(\s*'([A-Z_]+)')/
+
+/**
+ * Removes the kinds that the client neither names nor gets as a response. Each remaining constant
+ * is marked as pure, so that bundlers drop the layouts that only the removed kinds have used.
+ */
+function withClientKinds(source: string, named: ReadonlySet<string>): string {
+  const textOf = ({ start, end }: ESTree.Span): string => source.slice(start, end)
+  const isUsed = (property: string): boolean => {
+    const [, single, name = single] = declaredKind.exec(property) ?? []
+    return name === undefined || named.has(name) || named.has(name.replace(/_OK$/, ''))
+  }
+  const values = parseAst(source, { lang: 'ts' })
+    .body.map(node => (node.type === 'ExportNamedDeclaration' ? node.declaration : node))
+    .flatMap(node => (node?.type === 'VariableDeclaration' ? node.declarations : []))
+    .flatMap(({ init }) => (init && init.type !== 'Literal' ? [init] : []))
   let kept = source
-  for (const [, group, file] of source.matchAll(/^import \{.*?(\w+Kinds)\b.*'(.+)'$/gm)) {
-    const module = await import(pathToFileURL(join(dirname(path), file!)).href)
-    const kinds = Object.entries<{ rules?: { users: boolean } }>(module[group!])
-    if (!kinds.some(([name, { rules }]) => rules?.users || named.has(name)))
-      kept = replaced(kept, new RegExp(`^ +\\.\\.\\.${group},?$`, 'm'), '')
+  for (const value of values.toReversed()) {
+    let bare: ESTree.Expression = value
+    while (bare.type === 'TSAsExpression' || bare.type === 'TSSatisfiesExpression')
+      bare = bare.expression
+    const text =
+      bare.type === 'ObjectExpression'
+        ? `{ ${bare.properties.map(textOf).filter(isUsed)} }`
+        : textOf(bare)
+    const pure = `/* @__PURE__ */ (() => (${text}))()`
+    kept = kept.slice(0, value.start) + pure + kept.slice(value.end)
   }
   return kept
 }
 
-const rewrites: [RegExp, (source: string, path: string) => string | Promise<string>][] = [
+const clientNames = namesIn('src/{sdk/client/**/*,sdk/calls/**/*,net/clients/client-connection}.ts')
+
+const rewrites: [RegExp, (source: string) => string][] = [
   [/error-codes[/\\]error-codes\.ts$/, withBriefErrors],
-  [/packets[/\\]kinds\.ts$/, withUserKinds],
+  [
+    /src[/\\]protocol[/\\].*(kinds|layouts|set-marks)\.ts$/,
+    source => withClientKinds(source, clientNames)
+  ],
   // As a plain value, the whole table is in only the applications that import it.
   [
     /client[/\\]error-table\.ts$/,
@@ -73,8 +98,8 @@ export const browserSubset: Plugin = {
   name: 'browser-subset',
   setup({ onLoad }) {
     for (const [filter, rewrite] of rewrites) {
-      onLoad({ filter }, async ({ path }) => ({
-        contents: await rewrite(readFileSync(path, 'utf8'), path),
+      onLoad({ filter }, ({ path }) => ({
+        contents: rewrite(readFileSync(path, 'utf8')),
         loader: 'ts'
       }))
     }
