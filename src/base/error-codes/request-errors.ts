@@ -316,7 +316,7 @@ export const requestErrors = {
   INVALID_ARGUMENT: refusal(
     93,
     'An SDK call has a missing or invalid argument.',
-    'The error message identifies the argument and its valid values. See docs/build/client.md.'
+    'The error message identifies the argument and its valid values.'
   ),
   CONFIG_INVALID: refusal(
     100,

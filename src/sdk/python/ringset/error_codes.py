@@ -54,7 +54,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "REQUEST_TOO_LARGE": (460, False, False, "The HTTP request exceeds the size limit of the server API (1 MiB) or of a proxy, or its JSON is nested too deeply or has too many values.", "Send smaller batches, or raise the proxy's limit, such as `client_max_body_size` in nginx."),
     "NO_ENTRY_POINT": (97, False, True, "The HTTP entry point, which signs users in, is not responding.", "Check the URL and the network. The client retries automatically."),
     "NO_GATEWAY": (98, False, True, "No gateway accepted the connection before the timeout.", "Check the addresses and `ringset status`. `cause` holds the error from the last attempt."),
-    "INVALID_ARGUMENT": (93, False, False, "An SDK call has a missing or invalid argument.", "The error message identifies the argument and its valid values. See docs/build/client.md."),
+    "INVALID_ARGUMENT": (93, False, False, "An SDK call has a missing or invalid argument.", "The error message identifies the argument and its valid values."),
     "CONFIG_INVALID": (100, False, False, "The configuration is invalid.", "Correct the field identified in the error message."),
     "FORMAT_TOO_NEW": (211, False, False, "The data was written by a newer version of ringset. It has not been modified.", "Use that version or a later one."),
     "GROUP_NOT_FOUND": (300, False, False, "The group does not exist.", "Check its name, or create it."),
