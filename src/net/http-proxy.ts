@@ -83,6 +83,7 @@ export class HttpConnections {
   readonly #http = new DialingAgent('http:')
   readonly #https = new DialingAgent('https:')
   readonly #keepsProxy: boolean
+  readonly #env: NodeJS.ProcessEnv
   #tunnels: TunnelAgent | undefined
 
   /**
@@ -90,13 +91,14 @@ export class HttpConnections {
    * @param keepsProxy whether plain HTTP requests reuse connections to the proxy. Some proxies
    *   silently close the connection after each response, so the caller must be able to retry.
    */
-  constructor(keepsProxy = false) {
+  constructor(keepsProxy = false, env = process.env) {
     this.#keepsProxy = keepsProxy
+    this.#env = env
   }
 
   /** @param address if set, the proxy connects to this IP address without resolving the name. */
   request(url: URL, options: RequestOptions, address?: string): ClientRequest {
-    const proxy = proxyFor(url)
+    const proxy = proxyFor(url, this.#env)
     if (proxy === undefined) return this.#send(url, options)
     const target = new URL(url)
     if (address !== undefined) target.host = hostPort(address, Number(portOf(url)))

@@ -1,5 +1,7 @@
 /* A typed client for the server API, over HTTP. Its types are generated from api.proto. */
 
+import http from 'node:http'
+import https from 'node:https'
 import { RingsetError, retryIdPrefix } from '@ringset/base'
 import * as rules from '@ringset/protocol/arguments'
 import { Outbound } from '../../client/node/outbound.ts'
@@ -19,7 +21,10 @@ export interface ApiClientOptions {
   readonly timeoutMs?: number | undefined
   /** PEM certificates of private CAs, which are trusted in addition to those of the process. */
   readonly ca?: string | undefined
-  /** A `node:http` `Agent`, such as one for a proxy. By default, the client connects directly. */
+  /**
+   * A `node:http` `Agent`, such as one for a proxy. By default, the client uses a proxy only
+   * if `fetch` does: with `NODE_USE_ENV_PROXY=1`, or after `http.setGlobalProxyFromEnv()`.
+   */
   readonly agent?: object | undefined
 }
 
@@ -58,7 +63,7 @@ const clientFields = rules.fields({
   urls: (value: unknown, name: string) =>
     rules.list(baseUrl, 0, urlsMax)([value ?? []].flat(), name),
   ca: rules.optional(rules.text(Number.POSITIVE_INFINITY)),
-  agent: (value: unknown) => (value ?? false) as object | false,
+  agent: (value: unknown) => (value ?? undefined) as ApiClientOptions['agent'],
   // Unlike `headerValue`, this rule does not repeat the secret in its error.
   key: (value: unknown, name: string): string => {
     if (typeof value === 'string' && /^[!-~]+$/.test(value)) return value
@@ -92,7 +97,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
   } = clientFields(options, 'createApiClient')
   const all =
     url === undefined && urls.length > 0 ? urls : [baseUrl(url, 'createApiClient.url'), ...urls]
-  const transport = new ApiTransport([...new Set(all)], new Outbound(outbound))
+  const transport = new ApiTransport([...new Set(all)], new Outbound(outbound, proxyVariables()))
   const methods = Object.entries(apiMethods).map(([name, method]) => [
     name,
     async (request: { waitSeconds?: number } = {}, given: ApiCallOptions = {}) => {
@@ -119,6 +124,17 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
     }
   ])
   return Object.fromEntries(methods)
+}
+
+/**
+ * The variables by which Node's `fetch` selects a proxy; none unless the process has opted in.
+ * A back end often has `HTTPS_PROXY` for the internet, which must not get its calls and its key.
+ */
+function proxyVariables(): NodeJS.ProcessEnv {
+  const envOf = (agent: object): NodeJS.ProcessEnv | undefined =>
+    (agent as { options?: http.AgentOptions }).options?.proxyEnv
+  const env = envOf(https.globalAgent) ?? envOf(http.globalAgent) ?? {}
+  return { ...env, HTTPS_PROXY: env.HTTPS_PROXY || env.http_proxy || env.HTTP_PROXY }
 }
 
 function jsonOf(request: unknown, name: string): string {

@@ -33,7 +33,8 @@ const lastingErrors: readonly (readonly [RegExp, string])[] = [
     /^EPROTO$|^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH|UNSUPPORTED_PROTOCOL|.*ALERT_(PROTOCOL|HANDSHAKE|UNRECOGNIZED))/,
     'Check the scheme and the port of the URL: a port without TLS needs `http://`.'
   ],
-  [/^HPE_INVALID_CONSTANT$/, urlRemedy]
+  [/^HPE_INVALID_CONSTANT$/, urlRemedy],
+  [/^ERR_INVALID_PROTOCOL$/, 'Pass an `agent` that supports the scheme of the URL.']
 ]
 
 /**

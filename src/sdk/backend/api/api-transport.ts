@@ -11,6 +11,7 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { TLSSocket } from 'node:tls'
 import { backoffMs, RingsetError, retryIdMs, withJitter } from '@ringset/base'
 import { pause, signalWithTimeout } from '@ringset/base/async'
 import type { Outbound } from '../../client/node/outbound.ts'
@@ -99,9 +100,11 @@ export class ApiTransport {
       const sent = this.#outbound.request(new URL(url + path), { method: 'POST', headers, signal })
       sent.on('error', () => {})
       sent.once('socket', (socket: Socket) => {
-        // An application's agent may hand over a socket that is still connecting.
-        if (!socket.connecting) onConnected()
-        else socket.once(url.startsWith('https:') ? 'secureConnect' : 'connect', onConnected)
+        // An agent may hand over a socket that is still connecting, or a tunnel before its
+        // handshake.
+        const isSecure = socket instanceof TLSSocket
+        if (isSecure ? socket.getFinished() : !socket.connecting) onConnected()
+        else socket.once(isSecure ? 'secureConnect' : 'connect', onConnected)
       })
       const [response] = (await once(sent.end(body), 'response', { signal })) as [IncomingMessage]
       return resultOf(url, response, await text(response))

@@ -41,14 +41,18 @@ const unavailableStatuses = [502, 503, 504]
 export class Outbound {
   readonly ca: string | undefined
   readonly agent: Agent | undefined
-  readonly #readsEnvironment: boolean
+  /** Undefined if the proxy variables do not apply. */
+  readonly #env: NodeJS.ProcessEnv | undefined
   /** The direct connection pools, keyed by protocol and purpose. */
   readonly #pools = new Map<string, DialingAgent>()
   #forPolling: HttpConnections | undefined
   #forCalls: HttpConnections | undefined
 
-  /** Throws INVALID_ARGUMENT. */
-  constructor({ ca, agent }: OutboundSettings = {}) {
+  /**
+   * Throws INVALID_ARGUMENT.
+   * @param env has the proxy variables.
+   */
+  constructor({ ca, agent }: OutboundSettings = {}, env = process.env) {
     if (
       agent !== undefined &&
       agent !== false &&
@@ -57,7 +61,7 @@ export class Outbound {
       throw invalid('options.agent', 'a node:http Agent, or false', agent)
     this.ca = ca
     this.agent = (agent || undefined) as Agent | undefined
-    this.#readsEnvironment = agent === undefined
+    this.#env = agent === undefined ? env : undefined
   }
 
   /** Selects the gateway addresses to use. Proxies usually block `tcp://` ports. */
@@ -118,7 +122,7 @@ export class Outbound {
     const trusting = { ...options, secureContext: contextTrusting(this.ca) }
     if (this.agent !== undefined) return send(url, { ...trusting, agent: this.agent })
     if (!this.#isIndirect(url.href)) return this.#requestDirectly(url, trusting, 'gateways')
-    this.#forPolling ??= new HttpConnections(true)
+    this.#forPolling ??= new HttpConnections(true, this.#env)
     return this.#forPolling.request(url, trusting)
   }
 
@@ -179,7 +183,7 @@ export class Outbound {
     const options = { ...given, secureContext: contextTrusting(this.ca) }
     if (this.agent !== undefined) return send(url, { ...options, agent: this.agent })
     if (!this.#isIndirect(url.href)) return this.#requestDirectly(url, options, 'calls')
-    this.#forCalls ??= new HttpConnections()
+    this.#forCalls ??= new HttpConnections(false, this.#env)
     return this.#forCalls.request(url, options)
   }
 
@@ -207,7 +211,7 @@ export class Outbound {
   /** The proxy for an address, if any. Throws if an environment variable is invalid. */
   #proxyOf(address: string): URL | undefined {
     const isUrl = /^\w+:\/\//.test(address) && URL.canParse(address.replace(/^\w+/, 'http'))
-    return this.#readsEnvironment && isUrl ? proxyFor(httpUrlOf(address)) : undefined
+    return this.#env && isUrl ? proxyFor(httpUrlOf(address), this.#env) : undefined
   }
 }
 
