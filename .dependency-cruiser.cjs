@@ -62,7 +62,15 @@ const layers = {
     'services/foundation/budgets',
     'services/foundation/records'
   ],
+  'services/foundation/tenants': [
+    'base',
+    'routing-table',
+    'protocol',
+    'services/foundation/context',
+    'services/foundation/records'
+  ],
   'services/foundation/users': [
+    'services/foundation/tenants',
     'services/foundation/accounts',
     'services/foundation/audit',
     'base',

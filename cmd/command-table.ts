@@ -204,7 +204,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'tenant',
-    summary: 'add, move, suspend or remove a tenant',
+    summary: 'add, move, suspend or erase a tenant',
     load: async () => (await import('./commands/routing/tenant.ts')).configureTenant
   },
   {

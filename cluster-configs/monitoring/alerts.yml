@@ -686,6 +686,13 @@ groups:
         annotations:
           summary: "Handler saturated: {{ $labels.subject }}"
           description: "Start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang."
+      - alert: RingsetTenantHandlerFailing
+        expr: max by (cluster, subject) (ringset_health_finding{code="TenantHandlerFailing"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Tenant handler failing: {{ $labels.subject }}"
+          description: "Tell the tenant, whose own instances are missing, failing or busy."
       - alert: RingsetHandlerDegraded
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerDegraded"})
         for: 2m

@@ -8,7 +8,13 @@ import {
   type ValueOf,
   variant
 } from '@ringset/base/encoding'
-import { type Cutoff, modeOf, ownersOf, type RoutingTable } from '@ringset/routing-table'
+import {
+  type Cutoff,
+  findTenant,
+  modeOf,
+  ownersOf,
+  type RoutingTable
+} from '@ringset/routing-table'
 import { hasSlot, isClosed, slotSetOf, suspendedTenant } from '@ringset/routing-table/access'
 
 /** An operator command that closes or reopens slots, or adds a sign-out cutoff. */
@@ -46,7 +52,7 @@ export function withAccessCommand(
     if (!request.voidsSignIns) return open
     return withCutoff(open, { prefix: '', slots: closure.slots, beforeMs: atMs, isVoid: true })
   }
-  const tenant = table.tenants.find(({ id }) => id === request.tenant)
+  const tenant = findTenant(table, request.tenant ?? '')
   if (request.tenant !== undefined && tenant === undefined) return 'unknownTenant'
   return withCutoff(table, { prefix: tenant?.prefix ?? '', beforeMs: atMs, isVoid: false })
 }

@@ -1,4 +1,4 @@
-import type { RoutingTable } from '@ringset/routing-table'
+import { findTenant, type RoutingTable } from '@ringset/routing-table'
 import {
   type ApiKey,
   apiKeyLimits,
@@ -13,13 +13,13 @@ export type KeyRefusal = 'malformed' | 'unknownTenant' | 'usedKey' | 'tooManyKey
 
 /** Adds a server API key to the table. Returns the same object if the key already exists. */
 export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRefusal {
-  const { apiKeys = [], tenants } = table
+  const { apiKeys = [] } = table
   if (!validApiKey(key)) return 'malformed'
   const known = apiKeys.find(({ name, hash }) => name === key.name || hash === key.hash)
   if (known !== undefined) {
     return known.name === key.name && known.hash === key.hash ? table : 'usedKey'
   }
-  if (key.tenant !== '' && !tenants.some(({ id }) => id === key.tenant)) return 'unknownTenant'
+  if (key.tenant !== '' && !findTenant(table, key.tenant)) return 'unknownTenant'
   if (apiKeys.length >= apiKeyLimits.keys) return 'tooManyKeys'
   return { ...table, apiKeys: [...apiKeys, key].sort((a, b) => (a.name < b.name ? -1 : 1)) }
 }

@@ -177,6 +177,12 @@ export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   creation: featureLevels.creations
 }
 
+/** The feature level that a command requires, if it was added after version 3.0.0. */
+export function levelOf(command: ArbiterCommand): number | undefined {
+  const isSeparation = command.type === 'routing' && command.request.type === 'separateTenants'
+  return isSeparation ? featureLevels.sharedTenants : commandLevels[command.type]
+}
+
 /** First byte of every entry. */
 const formatVersion = 1
 

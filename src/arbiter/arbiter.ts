@@ -64,9 +64,9 @@ import { encodeTable } from '@ringset/routing-table/codec'
 import {
   type AnnouncedProcess,
   type ArbiterCommand,
-  commandLevels,
   encodeCommands,
-  fitsEntry
+  fitsEntry,
+  levelOf
 } from './arbiter-commands.ts'
 import {
   ArbiterMachine,
@@ -551,7 +551,7 @@ export class Arbiter implements Role {
 
   #enqueue(change: Change): Refused | undefined {
     const { subject, command } = change
-    const level = commandLevels[command.type] ?? oldestLevel
+    const level = levelOf(command) ?? oldestLevel
     if (!hasLevel(this.#table(), level)) return refused('FEATURE_DISABLED')
     if (this.#waiting.size >= changesWaiting && !this.#waiting.has(subject)) {
       return refused('OVERLOADED', soonMs)

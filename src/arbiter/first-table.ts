@@ -37,6 +37,7 @@ export interface BootstrapPlan {
   readonly slotCount: number
   readonly sets: readonly SetPlan[]
   readonly tenants?: readonly TenantPlan[]
+  readonly tenantSeparator?: string | undefined
 }
 
 /**
@@ -47,7 +48,7 @@ export function firstTable(
   plan: BootstrapPlan & { readonly clusterId: string },
   arbiters: readonly ReplicaEntry[]
 ): RoutingTable {
-  const { clusterId, slotCount, tenants = [] } = plan
+  const { clusterId, slotCount, tenants = [], tenantSeparator } = plan
   const sets = [...plan.sets]
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .map(({ id, zone, weight, routers }) => ({
@@ -79,6 +80,7 @@ export function firstTable(
     tenants: reserveSlots(slotCount, tenants).map(({ id, prefix, first, count }) => {
       return { id, prefix, first, count }
     }),
+    ...(tenantSeparator && { tenantSeparator }),
     sets,
     arbiters: byReplica(arbiters)
   }

@@ -21,6 +21,7 @@ import {
   type TenantRefusal,
   withoutTenant,
   withPlacement,
+  withSeparator,
   withSettledSplit,
   withTenant
 } from './tenants.ts'
@@ -42,6 +43,7 @@ export type TenantCommand =
   | { readonly type: 'removeTenant'; readonly id: string }
   | { readonly type: 'settleSplit'; readonly prefix: string; readonly changedEpoch: number }
   | ({ readonly type: 'placeTenant' } & Placement)
+  | { readonly type: 'separateTenants'; readonly separator: string }
 
 export type RoutingRefusal = PinRefusal | RuleRefusal | TenantRefusal
 
@@ -61,9 +63,10 @@ export const routingCommandField = variant(
     addTenant: struct({ id, prefix }),
     removeTenant: struct({ id }),
     settleSplit: struct({ prefix, changedEpoch: uint() }),
-    placeTenant: struct({ tenant: id, sets: list(id, tableLimits.sets), isExclusive: bool() })
+    placeTenant: struct({ tenant: id, sets: list(id, tableLimits.sets), isExclusive: bool() }),
+    separateTenants: struct({ separator: prefix })
   },
-  { addTenant: 12, removeTenant: 13, settleSplit: 14, placeTenant: 15 }
+  { addTenant: 12, removeTenant: 13, settleSplit: 14, placeTenant: 15, separateTenants: 16 }
 ) as Field<RoutingCommand>
 
 /**
@@ -92,6 +95,8 @@ export function withRoutingCommand(
       return withSettledSplit(table, request)
     case 'placeTenant':
       return withPlacement(table, request)
+    case 'separateTenants':
+      return withSeparator(table, request.separator)
   }
 }
 
@@ -115,5 +120,7 @@ export function subjectOf(request: RoutingCommand): string {
       return `split/${request.prefix}`
     case 'placeTenant':
       return `placement/${request.tenant}`
+    case 'separateTenants':
+      return 'separator'
   }
 }

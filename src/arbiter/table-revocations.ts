@@ -12,7 +12,7 @@ import {
 } from '@ringset/protocol/records'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, decodeStored, encodeRow } from '@ringset/raft'
-import type { RoutingTable } from '@ringset/routing-table'
+import { findTenant, type RoutingTable } from '@ringset/routing-table'
 import { keyIdOf, type LeakedKey } from '@ringset/routing-table/access'
 import type { AccessCommand, Suspension } from './access-commands.ts'
 
@@ -93,7 +93,7 @@ export function signOutChanges(
   beforeMs: number
 ): AccessChange[] {
   if (request.type !== 'signOut') return []
-  const name = table.tenants.find(({ id }) => id === request.tenant)?.prefix ?? ''
+  const name = findTenant(table, request.tenant ?? '')?.prefix ?? ''
   return [{ kind: 'cutoff', name, subject: `${beforeMs}`, ...revoked }]
 }
 

@@ -1,5 +1,6 @@
 import {
   appendRuns,
+  isSeparatedTenant,
   noTenant,
   type Placement,
   parentSlot,
@@ -7,10 +8,12 @@ import {
   placementAgainst,
   type RoutingTable,
   runsWithin,
+  separatedPrefixOf,
   sharedSets,
   slotTotal,
   type TenantSplit,
   tableLimits,
+  tenantSeparators,
   validId,
   validPrefix
 } from '@ringset/routing-table'
@@ -38,6 +41,13 @@ export function withTenant(
   const { slotCount, tenants, splits = [] } = table
   if (!validId(id) || id.toLowerCase() === noTenant || !validPrefix(prefix)) return 'malformed'
   if (tenants.some(other => other.id === id && other.prefix === prefix)) return table
+  // The users of such a tenant had it before it got slots, so their handles stay as they are.
+  const isSeparated = separatedPrefixOf(prefix, table.tenantSeparator) === prefix
+  const hasSeparator = table.tenantSeparator !== undefined && prefix.includes(table.tenantSeparator)
+  if (hasSeparator && !(isSeparated && isSeparatedTenant(table, { id, prefix }))) {
+    return 'overlappingTenant'
+  }
+  const changedEpoch = isSeparated ? settled : epoch
   const overlaps =
     tenants.some(other => other.id === id || prefix.startsWith(other.prefix)) ||
     [...tenants, ...splits].some(
@@ -47,14 +57,30 @@ export function withTenant(
   if (tenants.length >= tableLimits.tenants) return 'tooManyTenants'
   const split = splits.some(other => other.prefix === prefix)
     ? table
-    : withSplit(table, { prefix, epoch, tenant: id, changedEpoch: epoch })
+    : withSplit(table, { prefix, epoch, tenant: id, changedEpoch })
   if (typeof split === 'string') return split
   const index = split.splits!.findIndex(other => other.prefix === prefix)
   const tenant = { id, prefix, first: (index + 1) * slotCount, count: slotCount }
   return {
-    ...withChangedSplit(split, prefix, { tenant: id, changedEpoch: epoch }),
+    ...withChangedSplit(split, prefix, { tenant: id, changedEpoch }),
     tenants: [...tenants, tenant].sort((a, b) => (a.prefix < b.prefix ? -1 : 1))
   }
+}
+
+/**
+ * Declares the separator. Routers tell by it how a name's storage is counted, so no prefix that has
+ * ever had slots may contain it. Returns the same object if the table has this separator.
+ */
+export function withSeparator(
+  table: RoutingTable,
+  separator: string
+): RoutingTable | TenantRefusal {
+  if (table.tenantSeparator === separator) return table
+  if (!tenantSeparators.some(one => one === separator)) return 'malformed'
+  if (table.tenantSeparator !== undefined) return 'fixedTenant'
+  const ranges = [...table.tenants, ...(table.splits ?? [])]
+  if (ranges.some(({ prefix }) => prefix.includes(separator))) return 'overlappingTenant'
+  return { ...table, tenantSeparator: separator }
 }
 
 function withSplit(table: RoutingTable, split: TenantSplit): RoutingTable | TenantRefusal {
@@ -83,6 +109,7 @@ export function withoutTenant(
   const tenant = table.tenants.find(other => other.id === id)
   if (tenant === undefined) return table
   const hasKeys = table.apiKeys?.some(key => key.tenant === id)
+  if (isSeparatedTenant(table, tenant)) return 'fixedTenant'
   if (tenant.first < table.slotCount || hasKeys || isSuspended(table, tenant.prefix))
     return 'fixedTenant'
   return {

@@ -19,6 +19,7 @@ export function bootstrapPlan(config: Config): BootstrapPlan {
   return {
     slotCount: cluster.slotCount,
     tenants: cluster.tenants,
+    tenantSeparator: cluster.tenantSeparator,
     sets: sets.map(({ id, zone, weight }) => {
       return { id, zone, weight, routers: replicasOf(config, id, false) }
     })

@@ -258,7 +258,7 @@ export class Node implements RunningNode {
   #limitTenants({ limits }: ClusterConfig, clock: Clock): TenantWork {
     return new TenantWork(limiterEnv({ clock, metrics: this.#metrics }), {
       guaranteedRate: () => limits.workBytesPerSecondPerTenant,
-      tenantOf: uid => tenantOf(uid, this.#keeper.view().table?.tenants ?? [])?.id ?? noTenant,
+      tenantOf: uid => tenantOf(uid, this.#keeper.view().table)?.id ?? noTenant,
       // The callback resumes gateway connections, whose output the runner flushes.
       schedule: (run, afterMs) => {
         if (afterMs === 0) this.#runner.turnEnd(run)

@@ -7,7 +7,7 @@
  */
 
 import { RingsetError } from '@ringset/base'
-import { type RoutingTable, sameTenant } from '@ringset/routing-table'
+import { hasTenants, sameTenant, type Tenants } from '@ringset/routing-table'
 import { type Action, actionRefusal, allows, type Policy } from '@ringset/routing-table/access'
 import { triedChange } from './packets/group-kinds.ts'
 import type { PayloadOf, RequestWith } from './packets/kinds.ts'
@@ -120,12 +120,12 @@ export function useOf({ kind, payload }: Packet): Use {
  */
 export function authorize(
   policy: Policy,
-  table: Pick<RoutingTable, 'tenants'> | undefined,
+  table: Tenants | undefined,
   uid: string,
   received: Packet
 ): Packet | RingsetError {
   const use = useOf(received)
-  const isIsolated = table !== undefined && table.tenants.length > 0
+  const isIsolated = table !== undefined && hasTenants(table)
   const request = isIsolated
     ? withinTenant(name => sameTenant(table, uid, name), received, use)
     : received

@@ -100,6 +100,7 @@ export class Router extends KernelRole<FullTerm> {
       counts: partition => machine.dailyCounts.of(rows, partition),
       activeUsers: partition => this.term.activeUsers.of(partition),
       fileBytes: partition => damage.run(() => machine.records.fileBytes.of(rows, partition)) ?? 0,
+      changedTenants: this.term.activeUsers.changedTenants,
       gateways: () => this.term.leases.reports()
     }
   }

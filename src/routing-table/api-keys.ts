@@ -41,6 +41,8 @@ export const apiScopes = {
   'groups:write': 'create, change and dissolve groups',
   'rooms:read': 'view rooms and their retained messages',
   'rooms:write': 'send to rooms, and change them',
+  'tenants:read': 'list tenants, and view their limits and storage',
+  'tenants:write': 'add, limit, suspend and erase tenants',
   handlers: 'handle client requests; not part of `all`'
 } as const
 

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import { type CanaryMatch, CanaryRules } from './canary-rules.ts'
 import { pinName, pinnedSlots, pinnersOf, pinsOf } from './pins.ts'
-import { slotTotal, tenantOf } from './slot-of.ts'
+import { rangeOf, slotTotal } from './slot-of.ts'
 import type { Pin, ProcessEntry, Tenant } from './table.ts'
 import type { TableView } from './table-view.ts'
 
@@ -43,7 +43,7 @@ export function explainRoute(view: TableView, uid: string): RouteExplanation {
   const grey = rules.of(uid)
   const up = (view.set(setId)?.logics ?? []).filter(({ state }) => state === 'up')
   const fitting = up.filter(({ version }) => rules.fits(version, grey))
-  const tenant = tenantOf(uid, table.tenants)
+  const tenant = rangeOf(uid, table.tenants)
   const pins = pinsOf(table, slot)
   const route = {
     slot,

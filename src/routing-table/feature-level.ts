@@ -78,7 +78,9 @@ export const featureLevels = {
   /** The directory indexes people under the current search terms. */
   searchTerms: 12,
   /** A group can be deleted. */
-  groupDeletion: 12
+  groupDeletion: 12,
+  /** Tenants need no slots of their own, and each set has a copy of their rules. */
+  sharedTenants: 12
 } as const
 
 /**

@@ -35,13 +35,13 @@ export { appendRuns, assignRuns, ownersOf, runsOf, runsWithin, slotEpochsOf } fr
 export {
   declaredTenants,
   parentSlot,
+  rangeOf,
   reserveSlots,
   type SlotSpace,
   slotFamily,
   slotOfKey,
   slotsOfRange,
-  slotTotal,
-  tenantOf
+  slotTotal
 } from './slot-of.ts'
 export {
   type CanaryRule,
@@ -90,11 +90,20 @@ export {
 } from './table-rules.ts'
 export type { TableView } from './table-view.ts'
 export {
+  findTenant,
+  hasTenants,
+  isSeparatedTenant,
   noTenant,
   sameTenant,
+  separatedIdRule,
+  separatedPrefixOf,
+  type TenantName,
+  type Tenants,
   tenantNamed,
+  tenantOf,
   tenantOfPrefix,
   tenantRules,
+  tenantSeparators,
   tenantUnknown
 } from './tenants.ts'
 export {

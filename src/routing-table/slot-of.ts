@@ -3,11 +3,10 @@
  * table assigns to a set.
  *
  * A cluster starts with `slotCount` *original* slots, and the CRC-32 of a key selects one. A
- * tenant, which is all keys with some prefix, needs slots of its own so that it can be moved
- * separately:
+ * tenant (tenants.ts) shares them with all other keys, unless it must be moved separately:
  * - A tenant that is declared before the first start gets a range at the end of the original slots.
  *   Other keys hash to the slots before these ranges.
- * - A tenant that is added later gets a *split*: `slotCount` additional slots. With 1,024 original
+ * - A tenant that gets slots later gets a *split*: `slotCount` more slots. With 1,024 original
  *   slots, a tenant's key in slot 7 moves to slot 1,031 in the first split, or to slot 2,055 in the
  *   second.
  *
@@ -37,7 +36,7 @@ export function slotOfKey(key: string, space: SlotSpace): number {
 function originalSlotOf(key: string, { slotCount, tenants }: SlotSpace): number {
   const hash = crc32OfString(key)
   if (tenants.length === 0) return hash & (slotCount - 1)
-  const tenant = tenantOf(key, tenants)
+  const tenant = rangeOf(key, tenants)
   if (tenant !== undefined && tenant.first < slotCount) return tenant.first + (hash % tenant.count)
   return hash % (tenants.find(({ first }) => first < slotCount)?.first ?? slotCount)
 }
@@ -77,10 +76,10 @@ export function declaredTenants<T extends SlotRange>(space: {
 }
 
 /**
- * Returns the tenant whose prefix matches the key.
+ * Returns the slot range whose prefix matches the key.
  * @param tenants must be sorted by prefix, and no prefix may start with another.
  */
-export function tenantOf<T extends SlotRange>(key: string, tenants: readonly T[]): T | undefined {
+export function rangeOf<T extends SlotRange>(key: string, tenants: readonly T[]): T | undefined {
   if (tenants.length === 0) return undefined
   // Binary search for the last prefix that is not greater than the key. Only that prefix can match:
   // every string between a prefix and a key with this prefix also has the prefix.

@@ -241,6 +241,8 @@ export const drainedZoneField = struct({
 /** Case folding can triple the 64 bytes of a prefix. */
 export const namespacesField = list(text(192), 100)
 
+const separatorField = text(1)
+
 const recoveryField = optional(struct({ era: uint(), epoch: uint() }))
 
 const rejectedVersionsField = optional(
@@ -424,6 +426,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
     creationsField.write(writer, table.creations && [...table.creations])
   }
   if (table.level >= featureLevels.firstLevel) writer.varint(table.firstLevel ?? 0)
+  if (table.level >= featureLevels.sharedTenants) {
+    separatorField.write(writer, table.tenantSeparator ?? '')
+  }
   return writer
 }
 
@@ -459,6 +464,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const olderNamespaces = level >= featureLevels.formerMembers ? namespacesField.read(reader) : []
   const creations = level >= featureLevels.creations ? creationsField.read(reader) : undefined
   const firstLevel = level >= featureLevels.firstLevel ? reader.varint() : 0
+  const tenantSeparator = level >= featureLevels.sharedTenants ? separatorField.read(reader) : ''
   const moves = [...table.moves, ...further]
   return {
     ...table,
@@ -474,6 +480,7 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     ...(olderNamespaces.length > 0 && { olderNamespaces }),
     ...(creations && { creations }),
     ...(firstLevel > 0 && { firstLevel }),
+    ...(tenantSeparator && { tenantSeparator }),
     ...(cutoffs && { cutoffs }),
     ...(resumptions && { resumptions })
   }

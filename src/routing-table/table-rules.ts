@@ -62,9 +62,12 @@ export const tableLimits = {
   clientAddresses: 16,
   /** @limit Cluster: pins → `OVERLOADED` for a new pin */
   pins: 10_000,
-  /** @limit Cluster: tenants → the configuration is rejected, or `TOO_MANY_TENANTS` */
+  /**
+   * @limit Cluster: tenants with slots of their own → the configuration is rejected, or
+   * `TOO_MANY_TENANTS`
+   */
   tenants: 64,
-  /** @limit Cluster: prefixes that are ever added as tenants → `TOO_MANY_TENANTS` */
+  /** @limit Cluster: prefixes that ever get slots of their own → `TOO_MANY_TENANTS` */
   splits: 64,
   /**
    * Maximum slots per declared tenant, because a pin moves all of them at once.

@@ -50,8 +50,12 @@ export interface RoutingTable {
   readonly runs: readonly SlotRun[]
   /** The users and tenants whose slots must stay in one set, sorted by match and value. */
   readonly pins: readonly Pin[]
-  /** The tenants, sorted by prefix. Tenants in the original slots never change. */
+  /**
+   * The tenants with slots of their own, sorted by prefix. Those in original slots never change.
+   */
   readonly tenants: readonly Tenant[]
+  /** What ends the tenant's id in a name: see tenants.ts. Once it is set, it never changes. */
+  readonly tenantSeparator?: string | undefined
   /** The splits in creation order; missing if there are none. Splits are never removed. */
   readonly splits?: readonly TenantSplit[] | undefined
   /** The placements, sorted by tenant; missing if there are none. */
@@ -263,7 +267,7 @@ export interface SlotMove {
 }
 
 /**
- * A tenant: the keys that share a prefix and have their own slots. Tenants that were declared
+ * A tenant with its own slots: the keys that share a prefix. Tenants that were declared
  * before the first start have the last original slots, without gaps, in the order of the table. A
  * tenant that was added later has the slots of a `Split`.
  */

@@ -46,6 +46,7 @@ async function crash(): Promise<void> {
 
 beforeAll(async () => {
   node = await startOneNode(undefined, {
+    cluster: { name: 'methods', tenantSeparator: '/' },
     entry: { signIn: 'accounts', requestsPerMinutePerUser: 100_000 },
     limits: { newConversationsPerHour: 0, idempotencyKeys: 255 }
   })

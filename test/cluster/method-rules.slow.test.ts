@@ -43,6 +43,7 @@ function newStage(): Stage {
 
 beforeAll(async () => {
   node = await startOneNode(undefined, {
+    cluster: { name: 'methods', tenantSeparator: '/' },
     entry: { signIn: 'accounts', requestsPerMinutePerUser: 100_000 },
     limits: {
       readBytesPerSecondPerUser: 0,
@@ -248,6 +249,7 @@ describe('paging', () => {
   it('returns every item of every list once', async () => {
     const fill = async (name: string): Promise<void> => {
       await api().inviteAccount({ uid: name, name })
+      await api().createTenant({ tenant: name, adopt: true })
       const settings = { joining: 'open' }
       await api().createGroup({ group: name, owner: 'ann', members: ['bob'], settings })
       await api().addGroupMembers({ group: 'team', uids: [name] })
@@ -257,7 +259,7 @@ describe('paging', () => {
     }
     await Promise.all(range(total, 'page-').map(fill))
     // Nothing above adds to these lists.
-    const unfilled = ['listTeamLinks', 'listGuests', 'listBots', 'listCalls']
+    const unfilled = ['listTeamLinks', 'listGuests', 'listBots', 'listCalls', 'exportTenant']
     const unfiltered = { text: undefined, beforeMsgid: undefined, uid: 'ann' }
     for (const method of runnable) {
       const { paging, name, fields } = method

@@ -21,6 +21,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   runs: false,
   pins: false,
   tenants: false,
+  tenantSeparator: false,
   splits: false,
   placements: false,
   moves: false,

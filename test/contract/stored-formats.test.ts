@@ -953,7 +953,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
       state: 'ending',
       suspendsAtMs: 9_001
     }
-  }
+  },
+  { type: 'routing', request: { type: 'separateTenants', separator: '/' } }
 ]
 
 /**
@@ -1001,6 +1002,27 @@ routerScript.push(
   step('setInformed', { audience: 5, slotEpoch: 6 }),
   step('userChange', { ...ofRevoked, change: 'unban', after: 4 }),
   step('confirmNotice', { ...ofRevoked, changes: 5 })
+)
+
+const ofTenant = Array.from({ length: 100_000 }, (_, i) => `shared/${i}`).find(
+  name => table.slotOf(name) === ofRevoked.slot
+)!
+const tenantRules = { version: 3, quotaBytes: 900, maxAgeMs: 5_000, maxCount: 7, isErased: false }
+routerScript.push(
+  step('useTenantSeparator', { separator: '/' }),
+  step('writeRecords', {
+    ...ofRevoked,
+    owner: ofTenant,
+    id: 91,
+    changes: [
+      {
+        key: 's/tenant-notice/shared/',
+        version: 0,
+        content: { value: Buffer.from(JSON.stringify(tenantRules)), dueAtMs: 0, isTask: false }
+      }
+    ]
+  }),
+  step('tenantScheduled', { prefix: 'shared/', version: 3 })
 )
 
 describe('the bytes of all commands and rows are fixed', () => {

@@ -189,7 +189,7 @@ it('the generated requests show the owner each item, so they can find a leak', {
   const unseen = [...markers.items.values()].filter(
     item =>
       !seen.has(item) &&
-      !['secret', 'attack', 'unsent', 'roomBan', 'botAddress'].includes(item.kind)
+      !['secret', 'attack', 'unsent', 'roomBan', 'botAddress', 'label'].includes(item.kind)
   )
   // A dissolved or archived group shows less, such as no invitation.
   const ofActive = unseen.filter(({ place }) => !place?.isDissolved)
@@ -254,25 +254,25 @@ it('an attempt to join shows no more than the group permits', { timeout }, async
 it("only members get a small group's receipts and presence", { timeout }, async () => {
   const { markers, owner, people, test } = world
   const settings = new SettingsOperator(test.cluster.control)
-  const namespaces = [{ prefix: 'acme-order', allow: ['presence'] }]
+  const namespaces = [{ prefix: 'acme.order', allow: ['presence'] }]
   const changed = {
     'directory.presence': 'contacts',
     'permissions.default': 'all',
     'permissions.namespaces': namespaces
   }
   await settings.set(changed)
-  const group = test.logicClient().group('acme-order')
+  const group = test.logicClient().group('acme.order')
   const { session } = group
-  const uid = `acme-${markers.mark({ kind: 'contact', label: 'reader', era: 'last' })}`
+  const uid = `acme.${markers.mark({ kind: 'contact', label: 'reader', era: 'last' })}`
   const { left, blocked } = people
-  await group.create({ members: [victim, 'acme-reader', left.uid, blocked.uid] })
+  await group.create({ members: [victim, 'acme.reader', left.uid, blocked.uid] })
   await group.remove([left.uid])
-  const reader = test.client('acme-reader')
+  const reader = test.client('acme.reader')
   const marked = test.client(uid)
   await Promise.all([reader.connect(), marked.connect()])
   await reader.block(blocked.uid)
   const callers = [owner, ...Object.values(people)]
-  await Promise.all(callers.map(caller => deviceOf(caller).watchMember('acme-reader', session)))
+  await Promise.all(callers.map(caller => deviceOf(caller).watchMember('acme.reader', session)))
   await test.logicClient().append({ uid: victim, session, body: 'a' })
   await reader.markConversationRead({ session })
   await group.remove([blocked.uid])
@@ -282,11 +282,11 @@ it("only members get a small group's receipts and presence", { timeout }, async 
   await expect.poll(async () => (await marked.conversations()).items[0]?.unread).toBe(1)
   await marked.markConversationRead({ session })
   await expect.poll(() => deviceOf(owner).fellows.readers).toContain(uid)
-  await expect.poll(() => deviceOf(owner).fellows.online).toEqual(['acme-reader'])
-  await Promise.all(callers.map(caller => deviceOf(caller).watchMember('acme-reader', session)))
+  await expect.poll(() => deviceOf(owner).fellows.online).toEqual(['acme.reader'])
+  await Promise.all(callers.map(caller => deviceOf(caller).watchMember('acme.reader', session)))
   const informed = callers.filter(caller => {
     const { online, readers } = deviceOf(caller).fellows
-    return [...online, ...readers].some(one => one === 'acme-reader' || one === uid)
+    return [...online, ...readers].some(one => one === 'acme.reader' || one === uid)
   })
   expect(informed.map(({ name }) => name)).toEqual([owner.name])
   expect(takeLeaks()).toEqual([])
@@ -422,6 +422,7 @@ it('a key that deletes gets only the data of its scopes', { timeout }, async () 
 const neverPermitted = [
   /\/(admin|console)\/|\/login$|^PUT \/v1\/files/,
   /^(REQUEST|Request|SetAccountRole|InviteGuest|DemoteMember|ListCreations|TakeOverCreation)$/,
+  /^(ListTenants|(Create|Update|Suspend|Resume|Export|Erase)Tenant)$/,
   ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.neverPermitted ?? [])
 ]
 

@@ -36,6 +36,7 @@ const descriptions: Record<RevocationKind, (change: AccessChange) => [string, st
       ? ['memberships', `${subject} in ${name}`]
       : ['group roles', `${subject} in ${name} (now ${standings[to]})`],
   dissolution: ({ name }) => ['dissolved groups', name],
+  tenantErasure: ({ subject }) => ['erased tenants, with all their data', subject],
   groupDeletion: ({ name }) => ['deleted groups, with all their messages', name],
   roomBan: ({ name, subject }) => ['room bans', `${subject} in ${name}`],
   credential: change => [ruleOf(change)?.title ?? 'credentials', holderOf(change)],

@@ -9,7 +9,12 @@ import {
   withControl,
   wordList
 } from '@ringset/operations/cli'
-import { type KeyChange, KeyOperator, keyNameOrId } from '@ringset/operations/operators'
+import {
+  type KeyChange,
+  KeyOperator,
+  keyNameOrId,
+  TenantOperator
+} from '@ringset/operations/operators'
 import {
   clean,
   endText,
@@ -114,9 +119,20 @@ async function create(name: string, options: CreateOptions): Promise<void> {
     throw new RingsetError('USAGE', `a key with a tenant cannot have the scope ${rolesScope}`)
   }
   const expiresAtMs = expires === undefined ? 0 : Date.now() + expires
-  const created = await withControl(options, control =>
-    new KeyOperator(control).create({ name, scopes, tenant, expiresAtMs, callsPerSecond })
-  )
+  const created = await withControl(options, async control => {
+    // The arbiters know only the tenants with slots, and would accept any other well-formed id.
+    if (tenant !== '' && (await new TenantOperator(control).separator())) {
+      const { state } = await control.api.getTenant({ tenant })
+      if (state.startsWith('eras')) throw new RingsetError('TENANT_ERASED')
+    }
+    return await new KeyOperator(control).create({
+      name,
+      scopes,
+      tenant,
+      expiresAtMs,
+      callsPerSecond
+    })
+  })
   const { secret, key, pending } = created
   if (options.json) return printJson({ key: secret, ...shown(key), pending })
   print(secret)

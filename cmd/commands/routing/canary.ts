@@ -21,7 +21,7 @@ import {
   type RuleView
 } from '@ringset/operations/operators'
 import { clean, note, print, printJson, tableLines } from '@ringset/operations/terminal'
-import { tableLimits, tenantNamed } from '@ringset/routing-table'
+import { findTenant, tableLimits, tenantNamed } from '@ringset/routing-table'
 import { serviceOfHandler } from '@ringset/routing-table/handlers'
 import { type Command, InvalidArgumentError } from 'commander'
 import { runningText, statsLines } from '../../output/handler-lines.ts'
@@ -151,7 +151,10 @@ async function runSet(version: string, options: SetOptions): Promise<void> {
   }
   const report = await withControl(options, async control => {
     const table = await control.any(node => node.table())
-    const prefixes = [...prefix, ...tenant.map(id => tenantNamed(table, id).prefix)]
+    const prefixes = [
+      ...prefix,
+      ...tenant.map(id => (findTenant(table, id) ?? tenantNamed(table, id)).prefix)
+    ]
     const rule = { version, percent: percent ?? 0, uids, prefixes }
     return { ...(await new CanaryOperator(control).set(rule)), handlers: await handlersOf(control) }
   })

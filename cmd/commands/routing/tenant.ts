@@ -1,6 +1,8 @@
 import { counted, RingsetError } from '@ringset/base'
+import type { ApiCalls } from '@ringset/net/rpc'
 import {
   type ClusterOptions,
+  withApi,
   withCluster,
   withControl,
   withExample,
@@ -14,7 +16,8 @@ import {
   TenantOperator,
   type TenantPlace,
   type TenantPlan,
-  type TenantReport
+  type TenantReport,
+  type TenantView
 } from '@ringset/operations/operators'
 import {
   clean,
@@ -26,12 +29,16 @@ import {
   tableLines,
   withProgress
 } from '@ringset/operations/terminal'
+import { tenantSeparators } from '@ringset/routing-table'
 import type { Command } from 'commander'
 import { pauseText, planLines, progressText } from '../../output/plan-lines.ts'
+import { allTenants, configureTenantData } from './tenant-data.ts'
 
 interface TenantOptions extends ClusterOptions, MovePace {
   readonly dryRun?: true
   readonly yes?: true
+  readonly prefix?: string
+  readonly adopt?: true
   readonly set?: string[]
   readonly site?: string
   readonly own?: true
@@ -49,23 +56,46 @@ const namedMax = 20
 /**
  * @json tenant add, tenant move, tenant remove: `{moved, total, seconds, aborted, newHandles:
  * {UID: handle}, isComplete}`; with `--dry-run` `{tenant, prefix, orders, names: {users, groups,
- * examples}, isIsolated, hasRetention, reindexes, moves: [{slot, from, to}]}`
+ * examples}, isIsolated, hasRetention, reindexes, moves: [{slot, from, to}]}`. `tenant add` without
+ * `--prefix` prints what `tenant show` does
+ * @json tenant separator: `{separator}`
  * @json tenant suspend, tenant resume: `{tenant, isSuspended, pending}`
  * @json tenant list: `{tenants: [{tenant, prefix, first, slots, state, sets, isExclusive, owners:
  * {SET: slots}, misplaced, away}]}`
  */
 export function configureTenant(command: Command): void {
-  withExample(command, 'ringset tenant add acme --prefix acme- --dry-run', 'ringset tenant list')
+  withExample(command, 'ringset tenant add acme', 'ringset tenant list')
   const add = command
     .command('add')
     .argument('<tenant>', 'name of the tenant')
-    .description('create a tenant from the new and existing users, groups and rooms with a prefix')
-    .requiredOption('--prefix <prefix>', 'their name prefix')
+    .description('add a tenant, whose names begin with its id and the separator')
+    .option('--adopt', 'existing users and groups with such names become part of it')
+    .option(
+      '--prefix <prefix>',
+      'instead give slots to the new and existing names with this prefix'
+    )
     .option('--yes', `${deletionHelp}, and that the users of a removed tenant join`)
-  withCluster(withPlan(withPlace(add)), 'ringset tenant add acme --prefix acme- --set s3 --own')
-  add.action((id: string, options: TenantOptions & { prefix: string }) =>
-    carry(options, operator => operator.planAdd(id, options.prefix, placeOf(options)))
-  )
+  withCluster(withPlan(withPlace(add)), 'ringset tenant add acme')
+  add.action(async (id: string, options: TenantOptions) => {
+    const { prefix } = options
+    if (prefix === undefined) return await runCreate(id, options)
+    await carry(options, async (operator, api) => {
+      if (await operator.separator()) await refuseCapture(api, id, prefix)
+      return await operator.planAdd(id, prefix, placeOf(options))
+    })
+  })
+  const separator = command
+    .command('separator')
+    .argument('<character>', `one of: ${tenantSeparators.join(' ')}`)
+    .description(
+      'declare what ends the tenant in a name, so that tenants need no slots; it is final'
+    )
+  withCluster(separator, 'ringset tenant separator /')
+  separator.action(async (character: string, options: ClusterOptions) => {
+    await withControl(options, control => new TenantOperator(control).declareSeparator(character))
+    if (options.json) printJson({ separator: character })
+    else print(`a name such as acme${character}ann now belongs to the tenant acme`)
+  })
   const move = command
     .command('move')
     .argument('<tenant>', 'name of the tenant')
@@ -76,7 +106,10 @@ export function configureTenant(command: Command): void {
     if ([options.set, options.site, options.anywhere].filter(Boolean).length !== 1) {
       throw new RingsetError('USAGE', 'specify exactly one of: --set, --site, --anywhere')
     }
-    return carry(options, operator => operator.planMove(id, placeOf(options)))
+    return carry(options, async (operator, api) => {
+      if (await operator.separator()) await api.getTenant({ tenant: id })
+      return await operator.planMove(id, placeOf(options))
+    })
   })
   const remove = command
     .command('remove')
@@ -95,6 +128,7 @@ export function configureTenant(command: Command): void {
     withCluster(sub, `ringset tenant ${change} acme`)
     sub.action((id: string, options: ClusterOptions) => runSuspension(id, change, options))
   }
+  configureTenantData(command)
   const list = command.command('list').description('show the tenants, and the sets of their slots')
   withCluster(list, 'ringset tenant list')
   list.action(runList)
@@ -119,14 +153,36 @@ function placeOf({ set: sets, site, own }: TenantOptions): TenantPlace {
   return { sets, site, isExclusive: own }
 }
 
+/** Adds a tenant that needs no slots. */
+async function runCreate(tenant: string, options: TenantOptions): Promise<void> {
+  if (options.set || options.site || options.own || options.dryRun) {
+    const text =
+      '--set, --site, --own and --dry-run require --prefix; or add it, then use `tenant move`'
+    throw new RingsetError('USAGE', text)
+  }
+  const created = await withApi(options, api => api.createTenant({ tenant, adopt: options.adopt }))
+  if (options.json) printJson(created)
+  else print(`tenant ${tenant} is added; its names begin with ${created.prefix}`)
+}
+
+/** Throws TENANT_OVERLAPS if a new prefix would take the id or the names of another tenant. */
+async function refuseCapture(api: ApiCalls, id: string, prefix: string): Promise<void> {
+  for await (const other of allTenants(api)) {
+    if (other.prefix === prefix || (other.tenant !== id && !other.prefix.startsWith(prefix)))
+      continue
+    const text = `tenant ${other.tenant} has the prefix "${other.prefix}"`
+    throw new RingsetError('TENANT_OVERLAPS', text)
+  }
+}
+
 async function carry(
   options: TenantOptions,
-  planOf: (operator: TenantOperator) => Promise<TenantPlan>
+  planOf: (operator: TenantOperator, api: ApiCalls) => Promise<TenantPlan>
 ): Promise<void> {
   const { json, dryRun, atOnce, perSecond } = options
   await withControl(options, async control => {
     const operator = new TenantOperator(control)
-    const planned = await planOf(operator)
+    const planned = await planOf(operator, control.api)
     const plan = { ...planned, moves: await new SlotOperator(control).measure(planned.moves) }
     if (!json) for (const line of tenantPlanLines(plan)) print(line)
     if (dryRun) return json && printJson(plan)
@@ -243,17 +299,50 @@ async function runSuspension(
   change: keyof typeof suspensionHelp,
   options: ClusterOptions
 ): Promise<void> {
-  const pending = await withControl(options, control =>
-    new TenantOperator(control).changeSuspension(tenant, change)
-  )
+  const pending = await withControl(options, async control => {
+    const operator = new TenantOperator(control)
+    // The routing table alone must do for a tenant with slots, whose sets may be down.
+    if (
+      !(await operator.list()).some(one => one.tenant === tenant) &&
+      (await operator.separator())
+    ) {
+      const { state } = await control.api.getTenant({ tenant })
+      if (state.startsWith('eras')) throw new RingsetError('TENANT_ERASED')
+    }
+    return await operator.changeSuspension(tenant, change)
+  })
   if (options.json) printJson({ tenant, isSuspended: change === 'suspend', pending })
   else print(`tenant ${tenant} is ${change === 'suspend' ? 'suspended' : 'resumed'}`)
   if (pending.length > 0)
     note(`warning: these nodes apply it only when they reconnect: ${pending.join(', ')}`)
 }
 
+type ListedTenant = Omit<TenantView, 'state'> & { readonly state: string }
+
+const withoutSlots = {
+  first: 0,
+  slots: 0,
+  state: 'added',
+  sets: [],
+  isExclusive: false,
+  owners: {},
+  misplaced: 0,
+  away: 0
+}
+
 async function runList(options: ClusterOptions): Promise<void> {
-  const tenants = await withControl(options, control => new TenantOperator(control).list())
+  const tenants = await withControl(options, async control => {
+    const operator = new TenantOperator(control)
+    const withSlots = await operator.list()
+    if (!(await operator.separator())) return withSlots
+    const views = new Map<string, ListedTenant>(withSlots.map(view => [view.prefix, view]))
+    for await (const { tenant, prefix, state } of allTenants(control.api)) {
+      const isSuspended = state === 'suspended'
+      const view = views.get(prefix) ?? { ...withoutSlots, tenant, prefix, isSuspended }
+      views.set(prefix, state.startsWith('eras') ? { ...view, state, isSuspended: false } : view)
+    }
+    return [...views.values()]
+  })
   if (options.json) return printJson({ tenants })
   if (tenants.length === 0) return print('there are no tenants; `ringset tenant add` adds one')
   const rows = tenants.map(view => [
@@ -264,7 +353,7 @@ async function runList(options: ClusterOptions): Promise<void> {
     Object.entries(view.owners)
       .sort()
       .map(([id, count]) => `${count} in ${id}`)
-      .join(', ')
+      .join(', ') || 'shared'
   ])
   for (const line of tableLines(['tenant', 'prefix', 'state', 'sets', 'slots'], rows)) print(line)
   for (const { tenant, state, misplaced, away } of tenants) {

@@ -21,7 +21,7 @@ export const coverage: FeatureCoverage = {
     'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
     'RemoveWebhook.id': ({ place }) => [place.webhookId],
     'CreateWebhook.entryUrl': () => [undefined],
-    'CreateBot.uid': () => ['acme-new:bot'],
+    'CreateBot.uid': () => ['acme.new:bot'],
     'UpdateBot.uid': () => [victimBot],
     'DeleteBot.uid': () => [victimBot]
   },

@@ -1,7 +1,8 @@
 import { RingsetError } from '@ringset/base'
 import { dayOf, sketchError } from '@ringset/protocol/features'
-import { tenantNamed, tenantUnknown } from '@ringset/routing-table'
+import { findTenant, isSeparatedTenant, tenantNamed, tenantUnknown } from '@ringset/routing-table'
 import { type Call, emptyExample, inRange, type Methods } from '@ringset/services/api'
+import { TenantStore } from '@ringset/services/foundation'
 import { dayOfDate, monthDays, statisticsDays } from './day-records.ts'
 import { csvOf, readStatistics, type StatisticsQuery } from './statistics.ts'
 
@@ -47,7 +48,11 @@ export const statisticsMethods = {
       call.caller.charge(Math.floor(days / monthDays))
       const { origin } = call.table().table!
       const restoredDay = origin && dayOf(origin.backupAtMs)
-      const query = { firstDay, lastDay, today, restoredDay, setId, tenant }
+      const table = call.table().table!
+      const named = tenant && findTenant(table, tenant.id)
+      const isSparse = named !== undefined && isSeparatedTenant(table, named)
+      if (isSparse && !call.caller.tenant) await new TenantStore(call).get(named.id)
+      const query = { firstDay, lastDay, today, restoredDay, setId, tenant, isSparse }
       const found = await readStatistics(call.records, query)
       if (found.days.length === 0 && !found.isPartial) refuseUnknown(call, setId, tenantId)
       return {
@@ -64,8 +69,7 @@ export const statisticsMethods = {
 /** Rejects an unknown set or tenant, so that a typo is not mistaken for empty statistics. */
 function refuseUnknown(call: Call, setId: string | undefined, tenantId: string | undefined): void {
   const table = call.table().table!
-  if (tenantId !== undefined && !table.tenants.some(({ id }) => id === tenantId))
-    throw tenantUnknown(table, tenantId)
+  if (tenantId !== undefined && !findTenant(table, tenantId)) throw tenantUnknown(table, tenantId)
   if (setId !== undefined && !table.sets.some(({ id }) => id === setId))
     throw new RingsetError('SET_UNKNOWN', `there is no set ${setId.slice(0, 64)}`)
 }

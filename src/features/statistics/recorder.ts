@@ -1,8 +1,22 @@
 import { timeUnits } from '@ringset/base'
 import { inSteps } from '@ringset/base/async'
 import { atOnce, type Background } from '@ringset/base/collections'
-import { dayOf, partitionsOf, type SetStats, UserSketch } from '@ringset/protocol/features'
-import type { RoutingTable, TableView, Tenant } from '@ringset/routing-table'
+import {
+  countedDays,
+  dayOf,
+  partitionsOf,
+  type SetStats,
+  tenantPartition,
+  UserSketch
+} from '@ringset/protocol/features'
+import {
+  isSeparatedTenant,
+  type RoutingTable,
+  type TableView,
+  type Tenant,
+  type TenantName,
+  tenantOf
+} from '@ringset/routing-table'
 import { ignoreUnavailable, type Records } from '@ringset/services/records'
 import { ConnectionMeter } from './connection-meter.ts'
 import { allUsers, dayKey, keptDays } from './day-records.ts'
@@ -11,6 +25,7 @@ import { type SetDay, statisticsRecords } from './records.ts'
 
 /** The interval at which the current day's records are updated. */
 export const saveEveryMs = timeUnits.min
+const tenantsAtOnce = 16
 const measureEveryMs = timeUnits.h
 /** The record owner that a set uses for its final records, once it has no slots left. */
 const ownerWithoutSlots = '#statistics'
@@ -30,12 +45,14 @@ export interface RecorderPorts {
 
 /** All users, or those of one tenant, during one save. */
 interface Scope {
-  readonly tenant: Tenant | undefined
+  readonly tenant: TenantName | undefined
   readonly partitions: readonly string[]
   readonly owner: string
   readonly today: number
+  /** True for a tenant with a separator. */
+  readonly isSparse?: boolean
   /** The fields that are written only to the current day's record. */
-  readonly present: Pick<SetDay, 'layout' | 'sets' | 'databaseBytes' | 'fileBytes'>
+  readonly present?: Pick<SetDay, 'layout' | 'sets' | 'databaseBytes' | 'fileBytes'>
 }
 
 const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
@@ -112,7 +129,8 @@ export class StatisticsRecorder {
     this.#hasCensusWork = !hasFiles
     const owner = sets.ownerIn(setId) ?? ownerWithoutSlots
     const saved = new Map<string, string>()
-    for (const tenant of [undefined, ...table.tenants]) {
+    const withSlots = table.tenants.filter(tenant => !isSeparatedTenant(table, tenant))
+    for (const tenant of [undefined, ...withSlots]) {
       const partitions = tenant ? [tenant.prefix] : partitionsOf(table)
       const setIds = sets.ids(tenant?.prefix)
       const isHere = setIds.includes(setId)
@@ -137,6 +155,29 @@ export class StatisticsRecorder {
       for (const [day, ofDay] of figures) await this.#saveDay(scope, day, ofDay, saved)
     }
     this.#saved = saved
+    await this.#saveChangedTenants(table, owner, dayOf(wallMs))
+  }
+
+  /** A tenant with a separator has records only for the days and sets in which it was active. */
+  async #saveChangedTenants(table: RoutingTable, owner: string, today: number): Promise<void> {
+    const { figures: stats } = this.#ports
+    const save = async (prefix: string): Promise<void> => {
+      stats.changedTenants.delete(prefix)
+      const tenant = tenantOf(prefix, table)
+      if (tenant?.prefix !== prefix) return
+      const partition = tenantPartition(prefix)
+      const scope = { tenant, partitions: [partition], owner, today, isSparse: true }
+      const days = stats.counts(partition).map(({ day }) => day)
+      for (const day of new Set([...days, ...stats.activeUsers(partition).keys()])) {
+        if (day < today - countedDays) continue
+        await this.#saveDay(scope, day, this.#statsOf(scope, day), new Map()).catch(error => {
+          stats.changedTenants.add(prefix)
+          throw error
+        })
+      }
+    }
+    for (const changed = [...stats.changedTenants]; changed.length > 0;)
+      await Promise.all(changed.splice(0, tenantsAtOnce).map(save))
   }
 
   async #sizeOf(table: RoutingTable, tenant: Tenant | undefined, layout: number, atMs: number) {
@@ -166,7 +207,8 @@ export class StatisticsRecorder {
     if (this.#saved.get(key) === input) return
     const days = records.collection(statisticsRecords.day)
     // Skip the partition's older statistics, which may belong to a former tenant with this prefix.
-    if (tenant && day < today - 1 && (await days.get(owner, key)) === undefined) return
+    if (tenant && !scope.isSparse && day < today - 1 && (await days.get(owner, key)) === undefined)
+      return
     const dueAtMs = (day + keptDays) * timeUnits.d
     // Write the sketch first, so that every day with a record also has its user counts.
     const merged = (text = '') => UserSketch.fromText(text).merge(users).toText() || undefined

@@ -39,6 +39,11 @@ export interface StatisticsQuery {
    * prefix is left out.
    */
   readonly tenant?: { readonly id: string; readonly prefix?: string } | undefined
+  /**
+   * Set for a tenant with a separator. It has no records for idle days, so the cluster's records
+   * tell which days were counted. Its connections and daily sizes are unknown.
+   */
+  readonly isSparse?: boolean
 }
 
 export interface Statistics {
@@ -72,7 +77,7 @@ export async function readStatistics(
       if (!isWanted(key)) continue
       getOrInsert(users, key.day, () => new UserSketch()).merge(UserSketch.fromText(text))
     }
-    for await (const [key, value] of find(records, statisticsRecords.day, storingSet, query)) {
+    for await (const [key, value] of findDays(records, storingSet, query)) {
       if (key.day >= firstDay) setIds.add(key.setId)
       if (!isWanted(key)) continue
       const bySet = getOrInsert(figures, key.day, () => new Map<string, SetDay>())
@@ -88,12 +93,29 @@ export async function readStatistics(
       ...unknownStats,
       date: dateOf(day),
       ...(bySet && { ...activeUsersOn(day, users), ...totalsOf(bySet, setId) }),
+      ...(query.isSparse && { peakConnections: undefined }),
       // A day is also partial if the previous day has no statistics, because counting may have
       // begun late.
       isPartial: lacksSet || day >= today || day === query.restoredDay || !figures.has(day - 1)
     })
   }
   return { days, sets: [...setIds].sort(), isPartial: hasGaps }
+}
+
+/** Like `find`. For a sparse tenant, each of the cluster's records stands for an idle day. */
+async function* findDays(
+  records: Records,
+  storingSet: string,
+  query: StatisticsQuery
+): AsyncGenerator<[DayKey, SetDay]> {
+  yield* find(records, statisticsRecords.day, storingSet, query)
+  if (!query.isSparse) return
+  const ofCluster = find(records, statisticsRecords.day, storingSet, {
+    ...query,
+    tenant: undefined
+  })
+  for await (const [key, { layout, sets }] of ofCluster)
+    yield [key, { layout, sets, messages: 0, newUsers: 0, peakConnections: 0, connections: [] }]
 }
 
 /** The records that one set stores for the days of a query, and for the month before them. */

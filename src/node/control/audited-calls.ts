@@ -47,8 +47,10 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   changeSet: ({ set, change }) => `${capital(change)} set ${set}`,
   addPin: ({ uid, tenant, set }) => `Pin ${uid || tenant} to ${set}`,
   removePin: ({ uid, tenant }) => `Remove the pin of ${uid || tenant}`,
-  changeTenant: ({ change, tenant, sets }) =>
-    `${capital(change)} tenant ${tenant}${sets.length > 0 ? ` in ${sets.join(', ')}` : ''}`,
+  changeTenant: ({ change, tenant, prefix, sets }) =>
+    change === 'separate'
+      ? `Declare the tenant separator ${prefix}`
+      : `${capital(change)} tenant ${tenant}${sets.length > 0 ? ` in ${sets.join(', ')}` : ''}`,
   setGrey: ({ version }) => `Roll out version ${version} to some users`,
   setStableVersions: ({ versions: [first] }) =>
     first?.version ? `Make ${first.version} the stable handler version` : 'Forget handlers',

@@ -140,6 +140,8 @@ function commandRefusalText(
 
 function tenantCommandOf(request: RequestOf<'changeTenant'>): RoutingCommand {
   const { change, tenant, prefix, sets, isExclusive, changedEpoch } = request
+  if (change === 'separate' && validPrefix(prefix))
+    return { type: 'separateTenants', separator: prefix }
   // Validate the prefix here, because an oversized string could not be written to the log.
   const hasPrefix = validPrefix(prefix) || change === 'place' || change === 'remove'
   if (![tenant, ...sets].every(validId) || sets.length > tableLimits.sets || !hasPrefix) {
@@ -149,7 +151,7 @@ function tenantCommandOf(request: RequestOf<'changeTenant'>): RoutingCommand {
   if (change === 'place') return { type: 'placeTenant', tenant, sets, isExclusive }
   if (change === 'remove') return { type: 'removeTenant', id: tenant }
   if (change === 'settle') return { type: 'settleSplit', prefix, changedEpoch }
-  throw new RingsetError('USAGE', 'the change must be add, place, remove or settle')
+  throw new RingsetError('USAGE', 'the change must be add, place, remove, settle or separate')
 }
 
 function pinnedOf({ uid, tenant }: RequestOf<'removePin'>): Pinned {

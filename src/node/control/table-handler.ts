@@ -16,9 +16,11 @@ import { firstWhere } from '@ringset/base/collections'
 import { changeOf, type RequestOf, setChanges } from '@ringset/control/interface'
 import type { AccessChange, RevocationRecord } from '@ringset/protocol/records'
 import {
+  findTenant,
   type RoutingTable,
   slotTotal,
   tenantNamed,
+  tenantOf,
   validStableVersion
 } from '@ringset/routing-table'
 import { type ApiKey, type LeakedKey, validApiKey } from '@ringset/routing-table/access'
@@ -343,7 +345,8 @@ export class TableHandler {
 
   /** Replays a revocation of one of `tableKinds`. */
   async replay({ kind, name, subject }: AccessChange): Promise<void> {
-    const { apiKeys = [], tenants = [] } = this.#parts.keeper.view().table ?? {}
+    const { table } = this.#parts.keeper.view()
+    const apiKeys = table?.apiKeys ?? []
     if (kind === 'listed') return await this.settings.removeListed(name, subject)
     if (kind === 'suspension') {
       await this.#changeSuspension({ tenant: { id: name, prefix: subject }, isSuspended: true })
@@ -359,7 +362,8 @@ export class TableHandler {
       return
     }
     if (kind === 'cutoff') {
-      const tenant = tenants.find(({ prefix }) => prefix === name)?.id
+      const found = tenantOf(name, table)
+      const tenant = found?.prefix === name ? found.id : undefined
       // Skip a tenant that does not exist in this history. The plan signs all users out instead.
       if (name !== '' && tenant === undefined) return
       await this.changeAccess({ change: 'signOut', sets: [], tenant, beforeMs: Number(subject) })
@@ -430,7 +434,10 @@ function suspensionOf(
   const isSuspended = change === 'suspend'
   // A restore replays the suspension of a tenant that was added after the backup.
   const stored = isSuspended ? undefined : table.suspended?.find(one => one.id === id)
-  return { tenant: { id, prefix: (stored ?? tenantNamed(table, id)).prefix }, isSuspended }
+  return {
+    tenant: { id, prefix: (stored ?? findTenant(table, id) ?? tenantNamed(table, id)).prefix },
+    isSuspended
+  }
 }
 
 /** Throws USAGE. */

@@ -154,13 +154,13 @@ export class GuaranteeWatch {
   #configurationFacts(file: PresentFile, table: RoutingTable | undefined): Facts['configuration'] {
     const { config } = this.#options.settings
     const overridden = table?.settings?.values.map(({ name }) => name) ?? []
-    const { slotCount, tenants } = file.config.cluster
+    const { slotCount, tenants, tenantSeparator } = file.config.cluster
     return {
       unusable: file.unusable,
       // A restart would not apply these fields, so they are taken from the current file.
       config: {
         ...config,
-        cluster: { ...config.cluster, slotCount, tenants },
+        cluster: { ...config.cluster, slotCount, tenants, tenantSeparator },
         sets: file.config.sets
       },
       foundation: table,

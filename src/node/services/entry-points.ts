@@ -91,7 +91,8 @@ export class EntryPoints {
     const tasks = await Promise.all(parts.features.flatMap(one => one.apiTasks?.(context) ?? []))
     for (const { stop } of tasks) this.#servers.push({ close: async () => stop?.() })
     const names = tasks.flatMap(({ collections }) => collections.map(({ name }) => name))
-    this.#handleDueRecords(parts, routes, names)
+    const { handleTenantTasks } = await import('@ringset/services/team')
+    this.#handleDueRecords(parts, routes, [...names, handleTenantTasks(context).name])
   }
 
   async #startEntries(
@@ -165,7 +166,7 @@ export class EntryPoints {
       log,
       tasks,
       setIds: () => setsWithRecords(keeper.view()),
-      tenantOf: owner => tenantOf(owner, keeper.view().table?.tenants ?? [])?.id ?? '',
+      tenantOf: owner => tenantOf(owner, keeper.view().table)?.id ?? '',
       setOf: owner => keeper.view().owner(keeper.view().slotOf(owner))?.setId ?? '',
       findDue: (setId, after) =>
         routes.callSet(setId, 'RECORDS_DUE', { after, wallMs: Math.floor(routes.records.wallMs()) })

@@ -42,7 +42,7 @@ export function openRequestLog(
   return new RequestLog({
     ...parts,
     nodeId: parts.node.id,
-    tenants: () => parts.keeper.view().table?.tenants ?? [],
+    tenants: () => parts.keeper.view().table,
     isPaused: id => isPaused(parts, id)
   })
 }

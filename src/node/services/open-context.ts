@@ -42,7 +42,7 @@ export function openContext(
     }
   })
   const guestScopes = new GuestScopes(backend.request, clock.nowMs)
-  const tenants = () => keeper.view().table?.tenants
+  const tenants = () => keeper.view().table
   const splits = () => keeper.view().table?.splits
   let userKeys: Promise<UserKeys> | undefined
   let files: Promise<Files> | undefined
@@ -78,8 +78,9 @@ export function openContext(
     },
     signal,
     enabledFeatures: () => enabledFeatures(config, features),
-    changeCreation: async (change, creation) =>
-      await (await import('./change-creation.ts')).changeCreation(parts, change, creation),
+    changeCreation: (change, creation) =>
+      context.changeTable(calls => calls.changeCreation({ change, ...creation })),
+    changeTable: async call => await (await import('./change-table.ts')).changeTable(parts, call),
     creationSources: () => Promise.all(features.flatMap(one => one.creations?.(context) ?? [])),
     async userKeys() {
       userKeys ??= features.find(feature => feature.userKeys)?.userKeys?.(context)

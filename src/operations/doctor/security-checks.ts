@@ -4,6 +4,7 @@ import { type DataFolder, readSecret } from '@ringset/control/config'
 import { expiry, type Finding, renewRemedy } from '@ringset/control/health'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import { loadCredential, Pki } from '@ringset/control/pki'
+import { hasTenants } from '@ringset/routing-table'
 import { fail, ok, orOk, warn } from './finding.ts'
 
 const copyRemedy =
@@ -46,7 +47,7 @@ export async function tenantIsolation(
   { table, nodes }: ClusterSample
 ): Promise<Finding[]> {
   const node = nodes.find(({ status }) => status !== undefined)
-  if (node === undefined || !table?.tenants.length) return []
+  if (node === undefined || table === undefined || !hasTenants(table)) return []
   const answer = await control
     .node(node.id)
     .calls.getSettings({})

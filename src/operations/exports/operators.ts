@@ -40,6 +40,7 @@ export {
   targetsOf
 } from '../operators/slot-operator.ts'
 export { type Adoption, formerTable, watchAdoptions } from '../operators/table-history.ts'
+export type { TenantView } from '../operators/tenant-operator.ts'
 export {
   TenantOperator,
   type TenantPlace,

@@ -10,6 +10,8 @@ import {
 import { clusterStatus } from '@ringset/control/status'
 import { type Policies, policyFor, stricterPolicy } from '@ringset/protocol'
 import {
+  findTenant,
+  isSeparatedTenant,
   noTenant,
   ownersOf,
   pinnedSlots,
@@ -17,9 +19,11 @@ import {
   type RoutingTable,
   type SlotRange,
   slotsOfRange,
+  type TenantName,
   type TenantSplit,
   tenantNamed,
   tenantRules,
+  tenantSeparators,
   tenantUnknown
 } from '@ringset/routing-table'
 import { isSuspended } from '@ringset/routing-table/access'
@@ -145,7 +149,7 @@ export interface TenantOptions extends CarryOptions {
 type Retention = Policies & { readonly graceMs: number }
 type Finds = typeof findsNothing
 
-const findsNothing = { findsDividedGroups: false, findsTakenHandles: false }
+const findsNothing = { findsDividedGroups: false, findsTakenHandles: false, separator: '' }
 const examplesMax = 5
 
 /**
@@ -192,13 +196,54 @@ export class TenantOperator {
   /** Throws TENANT_UNKNOWN, SET_UNKNOWN, SLOT_PINNED, SLOT_MOVING, LAST_SET. */
   async planMove(id: string, place: TenantPlace): Promise<TenantPlan> {
     const table = await this.#arbiters.table()
-    tenantNamed(table, id)
-    return await this.#plan(table, id, [placementCommand(table, id, place)])
+    const placing = placementCommand(table, id, place)
+    const hasSlots = table.tenants.some(tenant => tenant.id === id)
+    const shared = !hasSlots && (place.sets ?? place.site) ? findTenant(table, id) : undefined
+    if (shared === undefined) {
+      tenantNamed(table, id)
+      return await this.#plan(table, id, [placing])
+    }
+    await this.#requireWorkingSinks()
+    return await this.#plan(table, id, [{ type: 'addTenant', ...shared }, placing])
+  }
+
+  /**
+   * Declares the character that ends the tenant in a name. Throws TENANT_HAS_NAMES if existing
+   * names would join tenants, and USAGE.
+   */
+  async declareSeparator(separator: string): Promise<void> {
+    const table = await this.#arbiters.table()
+    const command = { type: 'separateTenants', separator } as const
+    if (tableAfter(table, command) === table) return
+    const { users, groups, invited, examples } = await this.#survey('', {
+      ...findsNothing,
+      separator
+    })
+    if (users + groups + invited > 0) {
+      const names = `${counted(users + groups + invited, 'existing name')} would join tenants`
+      const such = examples.length > 0 ? `, such as ${examples.join(', ')}` : ''
+      throw new RingsetError('TENANT_HAS_NAMES', names + such, {
+        remedy: 'Choose another separator.'
+      })
+    }
+    await this.#arbiters.spread(await this.#submit('', command))
+  }
+
+  /** The cluster's separator, if it has declared one. */
+  async separator(): Promise<string | undefined> {
+    return (await this.#arbiters.table()).tenantSeparator
   }
 
   /** The plan that undoes the addition of a tenant. Throws TENANT_UNKNOWN, TENANT_IN_USE. */
   async planRemove(id: string): Promise<TenantPlan> {
-    return await this.#plan(await this.#arbiters.table(), id, [{ type: 'removeTenant', id }])
+    const table = await this.#arbiters.table()
+    const tenant = findTenant(table, id)
+    const wasRemoved = table.splits?.some(
+      split => split.tenant === id && split.prefix !== tenant?.prefix
+    )
+    if (tenant && isSeparatedTenant(table, tenant) && !wasRemoved)
+      throw new RingsetError('USAGE', permanentText(id))
+    return await this.#plan(table, id, [{ type: 'removeTenant', id }])
   }
 
   /**
@@ -264,7 +309,8 @@ export class TenantOperator {
     }
     const isIsolated: boolean = setting('cluster.isolateTenants')
     const hasRetention = retention.tenants.some(({ tenant }) => tenant === id)
-    const joins = !exists(table) && exists(next)
+    // The users of a tenant with a separator belong to it before it gets slots.
+    const joins = !exists(table) && exists(next) && !isSeparatedTenant(table, { id, prefix })
     const leaves = exists(table) && !exists(next)
     const namingSettings = tenantSettings.filter(name => {
       const entries: { tenant?: string }[] = setting(name)
@@ -273,7 +319,11 @@ export class TenantOperator {
     const idleSettings = [hasRetention && 'retention.tenants', ...namingSettings].filter(
       name => name !== false
     )
-    const finds = { findsDividedGroups: joins && isIsolated, findsTakenHandles: leaves }
+    const finds = {
+      findsDividedGroups: joins && isIsolated,
+      findsTakenHandles: leaves,
+      separator: ''
+    }
     const names = joins || leaves ? await this.#survey(prefix, finds) : undefined
     const hasNames = names !== undefined && names.users + names.groups + names.invited > 0
     // A longer prefix also takes names from a removed tenant.
@@ -345,7 +395,8 @@ export class TenantOperator {
     const request = {
       change: changeNames[command.type],
       tenant,
-      prefix: 'prefix' in command ? command.prefix : '',
+      prefix:
+        'separator' in command ? command.separator : 'prefix' in command ? command.prefix : '',
       sets: 'sets' in command ? [...command.sets] : [],
       isExclusive: 'isExclusive' in command && command.isExclusive,
       changedEpoch: 'changedEpoch' in command ? command.changedEpoch : 0
@@ -358,7 +409,8 @@ const changeNames = {
   addTenant: 'add',
   placeTenant: 'place',
   removeTenant: 'remove',
-  settleSplit: 'settle'
+  settleSplit: 'settle',
+  separateTenants: 'separate'
 } as const
 
 const movesSlots = ({ type }: TenantCommand): boolean => type !== 'addTenant'
@@ -389,6 +441,8 @@ function placementCommand(table: RoutingTable, tenant: string, place: TenantPlac
 function tableAfter(table: RoutingTable, command: TenantCommand): RoutingTable {
   const next = withRoutingCommand(table, command, table.epoch + 1)
   if (typeof next !== 'string') return next
+  if (command.type === 'separateTenants')
+    throw new RingsetError('USAGE', separatorText(table, next))
   if (next === 'malformed') {
     throw new RingsetError('USAGE', `${tenantRules}; the name "${noTenant}" is reserved`)
   }
@@ -409,8 +463,19 @@ function tableAfter(table: RoutingTable, command: TenantCommand): RoutingTable {
   throw new RingsetError(codeOfRefusal[next], texts[next])
 }
 
-function overlapText({ tenants }: RoutingTable, added: { id: string; prefix: string }): string {
+const permanentText = (id: string): string =>
+  `the names of ${id} contain their tenant, so it cannot be removed; \`ringset tenant erase\` deletes it`
+
+function separatorText({ tenantSeparator }: RoutingTable, refusal: string): string {
+  if (refusal === 'malformed') return `the separator must be one of: ${tenantSeparators.join(' ')}`
+  if (refusal === 'fixedTenant') return `the separator is ${tenantSeparator}, and cannot change`
+  return "a current or removed tenant's prefix contains this character; choose another one"
+}
+
+function overlapText({ tenants, tenantSeparator }: RoutingTable, added: TenantName): string {
   const { id, prefix } = added
+  if (tenantSeparator !== undefined && prefix.includes(tenantSeparator))
+    return `the prefix contains the separator ${tenantSeparator}; omit --prefix`
   const other = tenants.find(
     one => one.id === id || one.prefix.startsWith(prefix) || prefix.startsWith(one.prefix)
   )

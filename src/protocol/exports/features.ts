@@ -61,6 +61,7 @@ export {
   type PartitionConnections,
   partitionOf,
   partitionsOf,
-  type SetStats
+  type SetStats,
+  tenantPartition
 } from '../statistics/set-stats.ts'
 export { sketchError, UserSketch } from '../statistics/user-sketch.ts'

@@ -110,3 +110,10 @@ export {
 /** @public */
 export { exporters } from '../records/declaration.ts'
 export { receiptRecords } from '../records/receipt-records.ts'
+export {
+  type StoredTenant,
+  type TenantRules,
+  tenantErasureSteps,
+  tenantOwner,
+  tenantRecords
+} from '../records/tenant-records.ts'

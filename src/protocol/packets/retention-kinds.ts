@@ -112,7 +112,16 @@ export const retentionKinds = {
    * is the same figure for the sender's set.
    */
   TENANT_STORAGE: kind(242, struct({ prefix: uid, usedBytes: added(optional(uint()), undefined) })),
-  TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() }))
+  TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() })),
+  /** Like TENANT_STORAGE, for a service that reports a tenant's usage. */
+  ...request('TENANT_USAGE', 150, struct({ prefix: uid }), struct({ usedBytes: uint() }), {
+    clients: false,
+    gateways: false,
+    users: false,
+    waits: true,
+    effect: 'none',
+    routing: 'explicit'
+  })
 } as const
 
 /** The policy that a `retention` message announces. */

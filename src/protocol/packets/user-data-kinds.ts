@@ -2,6 +2,7 @@ import {
   added,
   bool,
   list,
+  oneOf,
   optional,
   record,
   struct,
@@ -169,11 +170,22 @@ export const userDataKinds = {
     }),
     { ...fromBackEnds, effect: 'none', routing: 'explicit' }
   ),
-  /** Lists a page of a slot's users or groups. `next` is empty on the last page. */
+  /**
+   * Lists a page of a slot's users or groups. `next` is empty on the last page. With `prefix`, it
+   * reads only the rows of such names. `of` asks instead for all users who own any data, even if
+   * they are retired, or for the rooms that have settings.
+   */
   ...request(
     'NAMES',
     244,
-    struct({ slot: u16(), groups: bool(), after: rowKey, scansAhead }),
+    struct({
+      slot: u16(),
+      groups: bool(),
+      after: rowKey,
+      scansAhead,
+      prefix: added(optional(uid), undefined),
+      of: added(optional(oneOf(['owners', 'rooms'])), undefined)
+    }),
     struct({ names: list(uid, namesPage), next: rowKey, scanned }),
     { ...fromBackEnds, clients: false, effect: 'none', routing: 'explicit' }
   )

@@ -17,6 +17,7 @@ import { personalRecords } from './personal-records.ts'
 import { receiptRecords } from './receipt-records.ts'
 import { scheduleRecords } from './schedule-records.ts'
 import { teamRecords } from './team-records.ts'
+import { tenantRecords } from './tenant-records.ts'
 
 /** The core enforces the rules of a feature's collection, and treats its values as opaque. */
 const ofFeatures = featureCollections.map(rules => ({
@@ -29,6 +30,7 @@ export const collections = [
   directoryRecords,
   accountRecords,
   teamRecords,
+  tenantRecords,
   fileRecords,
   pushRecords,
   personalRecords,

@@ -1,5 +1,5 @@
 import { foldName } from '@ringset/base/input'
-import { type Tenant, tenantOf } from '@ringset/routing-table'
+import { type Tenants, tenantOf } from '@ringset/routing-table'
 import * as z from 'zod'
 import { collection, exporters, keyIn } from './declaration.ts'
 
@@ -216,7 +216,7 @@ export const teamRecords = {
 export const guestKey = (uid: string): string => keyIn(teamRecords.guest, uid)
 
 /** Normalizes a group name so that all spellings in a tenant match; usually to lower case. */
-export function groupNameOwner(name: string, tenants: readonly Tenant[]): string {
+export function groupNameOwner(name: string, tenants: Tenants): string {
   const prefixOf = (text: string): string => tenantOf(text, tenants)?.prefix ?? ''
   const prefix = prefixOf(name)
   const rest = foldName(name.slice(prefix.length))

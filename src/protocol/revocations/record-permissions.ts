@@ -10,6 +10,7 @@ import type { KeyStamp } from '@ringset/routing-table/access'
 import { type Account, accountRecords, userRoles } from '../records/account-records.ts'
 import { collections } from '../records/collections.ts'
 import { teamRecords } from '../records/team-records.ts'
+import { tenantRecords } from '../records/tenant-records.ts'
 import { type AccessChange, digestOf, guestLevels, permissionOf, revoked } from './revocations.ts'
 
 /** A field with a secret, as `Declaration.credentials` declares it. */
@@ -74,6 +75,10 @@ const levelsIn = new Map<string, Levels>([
   [
     teamRecords.tombstone.name,
     value => [{ kind: 'retirement', subject: '', level: value ? 0 : 1 }]
+  ],
+  [
+    tenantRecords.tenant.name,
+    (value, subject) => [{ kind: 'tenantErasure', subject, level: value?.erasure ? 0 : 1 }]
   ],
   [
     teamRecords.guest.name,

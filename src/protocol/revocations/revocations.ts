@@ -64,6 +64,7 @@ export const tableKinds = [
  * | `signOut` | the user | earlier sign-ins than this time | |
  * | `guest` | the user | | the time of expiry, or one of `guestLevels` |
  * | `erasure` | the user | if it is repeated, when the previous one finished | |
+ * | `tenantErasure` | the owner of the tenant's records | its id | |
  */
 export const slotKinds = [
   'recall',
@@ -84,7 +85,8 @@ export const slotKinds = [
   'ban',
   'deactivation',
   'retirement',
-  'erasure'
+  'erasure',
+  'tenantErasure'
 ] as const
 
 export const revocationKinds = [...tableKinds, ...slotKinds] as const

@@ -1,7 +1,7 @@
 /** What routers and gateways count for the daily statistics: see ADR 391. */
 
 import { timeUnits } from '@ringset/base'
-import { type SlotSpace, tenantOf } from '@ringset/routing-table'
+import { rangeOf, type SlotSpace } from '@ringset/routing-table'
 import type { UserSketch } from './user-sketch.ts'
 
 /** Days since 1 January 1970, in UTC. */
@@ -17,8 +17,14 @@ export const countedDays = 3
  */
 export function partitionOf(name: string, { splits, tenants }: SlotSpace): string {
   const split = splits?.findLast(({ prefix }) => name.startsWith(prefix))
-  return (split ?? tenantOf(name, tenants))?.prefix ?? ''
+  return (split ?? rangeOf(name, tenants))?.prefix ?? ''
 }
+
+/**
+ * The key of the statistics of a tenant that has a separator. Its names are also counted in their
+ * partition, so that the cluster's totals need not visit each tenant.
+ */
+export const tenantPartition = (prefix: string): string => `#${prefix}`
 
 /** All possible results of `partitionOf`. */
 export function partitionsOf({ splits = [], tenants }: SlotSpace): string[] {
@@ -49,6 +55,11 @@ export interface SetStats {
   counts(partition: string): readonly DayCounts[]
   /** The active users by day. A sketch covers only the users that this process has seen. */
   activeUsers(partition: string): ReadonlyMap<number, UserSketch>
+  /**
+   * The prefixes of the tenants with a separator whose statistics may be unsaved. The recorder
+   * removes those that it saves.
+   */
+  readonly changedTenants: Set<string>
   /** Total size of the files that count toward user quotas. */
   fileBytes(partition: string): number
   /**

@@ -38,11 +38,14 @@ export class UserSketch {
     return sketch
   }
 
-  add(uid: string): void {
+  /** Returns whether the sketch has changed. */
+  add(uid: string): boolean {
     const state = extendHash(emptyHash, uid)
     const at = hashValue(state) % registerCount
     const rank = Math.min(Math.clz32(hashValue(state ^ rankSalt)) + 1, rankMax)
-    if (rank > this.#registers[at]!) this.#registers[at] = rank
+    if (rank <= this.#registers[at]!) return false
+    this.#registers[at] = rank
+    return true
   }
 
   /** Merges another sketch into this sketch, and returns `this`. */

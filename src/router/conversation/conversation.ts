@@ -20,6 +20,7 @@ import { retentionSubject } from './retention/retention.ts'
 import { firstAfter, isPiece } from './retention/state/bases.ts'
 import type { RouterState } from './router-state.ts'
 import { syncSubject } from './sync/sync.ts'
+import { tenantsSubject } from './tenants/tenants.ts'
 import type { SharesOf, SubjectTerm } from './term.ts'
 import { threadsSubject } from './threads/threads.ts'
 import { usersSubject } from './users/users.ts'
@@ -38,7 +39,8 @@ export const subjects = [
   threadsSubject,
   messagesSubject,
   recordsSubject,
-  retentionSubject
+  retentionSubject,
+  tenantsSubject
 ] as const
 
 /** The term that a module gets. */

@@ -68,3 +68,6 @@ export interface ErasureView {
   /** When the user's last erasure finished; 0 if there was none. */
   finishedAtMs(rows: RowReader, user: UserRef): number
 }
+
+/** The rooms' kind of row whose ids are the names of the rooms with settings. NAMES lists them. */
+export const roomSettingsRows = 'room-settings'

@@ -43,7 +43,7 @@ export function moveRules(state: RouterState): MoveRules {
       if (isHome && state.resumption.ofGroup(rows).isRunning) {
         storeDiverged(state, entry, row, { ...dropping, message })
       }
-      if (state.storedBytes.countsAny(rows)) state.storedBytes.free(entry, row.slot, message)
+      if (state.storedBytes.countsAny(rows)) state.storedBytes.free(entry, row, message)
     },
 
     reconnect: (entry, user) => void disconnect(state, entry, user, 'role-changed'),

@@ -19,6 +19,7 @@ import { Retention } from './retention/state/retention.ts'
 import { StoredBytes } from './retention/state/stored-bytes.ts'
 import { TenantBytes } from './retention/state/tenant-bytes.ts'
 import { RevocationLog } from './revocations/state/revocation-log.ts'
+import { Tenants } from './tenants/state/tenants.ts'
 import { Access } from './users/state/access.ts'
 import { LockOuts } from './users/state/lock-outs.ts'
 import { Presence } from './users/state/presence.ts'
@@ -51,6 +52,8 @@ export interface MachineListener extends KernelListener, RecordListener {
    * may have changed.
    */
   readonly membersChanged?: (row: SessionRow, uids: readonly string[] | undefined) => void
+  /** Called when a message or a new user is counted for a tenant that has a separator. */
+  readonly tenantCounted?: (prefix: string) => void
   /** Called when a large group receives a message. */
   readonly largeGroupChanged?: () => void
   /** Called for a change that only this user sees: new settings, or a group's read state. */
@@ -83,7 +86,8 @@ export abstract class RouterState extends KernelState {
 
   // Retention and quotas.
   readonly retention: Retention = new Retention(this.catalog)
-  readonly tenantBytes: TenantBytes = new TenantBytes(this.catalog, this.ownership)
+  readonly tenants: Tenants = new Tenants(this.catalog, this.ownership)
+  readonly tenantBytes: TenantBytes = new TenantBytes(this.catalog, this.ownership, this.tenants)
   readonly storedBytes: StoredBytes = new StoredBytes(
     this.catalog,
     this.ownership,

@@ -7,6 +7,7 @@
  * sign-ins before a time, and the suspended tenants. `credentialRefusal` applies them.
  */
 
+import { getOrInsert } from '@ringset/base/collections'
 import { bool, list, optional, struct, text, uint } from '@ringset/base/encoding'
 import { type SlotSpace, slotOfKey, slotTotal } from '../slot-of.ts'
 import type { Closure, Cutoff, RoutingTable, SlotSet } from '../table.ts'
@@ -63,9 +64,17 @@ export function isClosed(rules: Pick<AccessRules, 'closure'> | undefined): boole
   return rules?.closure !== undefined && rules.closure.slots === undefined
 }
 
+/** The suspended prefixes and their lengths, so that a check does not visit each of them. */
+const suspendedPrefixes = new WeakMap<object, { prefixes: Set<string>; lengths: number[] }>()
+
 /** Whether a uid, a group or a prefix belongs to a suspended tenant. */
 export function isSuspended(rules: AccessRules | undefined, name: string): boolean {
-  return rules?.suspended?.some(({ prefix }) => name.startsWith(prefix)) === true
+  if (rules?.suspended === undefined) return false
+  const { prefixes, lengths } = getOrInsert(suspendedPrefixes, rules.suspended, () => {
+    const prefixes = new Set(rules.suspended!.map(({ prefix }) => prefix))
+    return { prefixes, lengths: [...new Set([...prefixes].map(prefix => prefix.length))] }
+  })
+  return lengths.some(length => prefixes.has(name.slice(0, length)))
 }
 
 /** The cutoffs that revoke a credential issued to this user at this time. */

@@ -22,6 +22,7 @@
 import { RingsetError } from '@ringset/base'
 import type { ApiKey } from '../api-keys.ts'
 import type { RoutingTable } from '../table.ts'
+import { findTenant } from '../tenants.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'
 import { creationOfStamp, findCreation, isKeyStopped } from './creations.ts'
 import { isLeaked, type KeyStamp, keyIdOf } from './leaked-keys.ts'
@@ -132,7 +133,7 @@ export function keyRefusal(
 ): 'API_KEY_EXPIRED' | 'API_KEY_SUSPENDED' | 'TENANT_SUSPENDED' | undefined {
   if (expiresAtMs !== 0 && wallMs >= expiresAtMs) return 'API_KEY_EXPIRED'
   if (isKeyStopped(findCreation(table, 'key', keyIdOf(hash)))) return 'API_KEY_SUSPENDED'
-  const prefix = table.tenants.find(({ id }) => id === tenant)?.prefix ?? ''
+  const prefix = findTenant(table, tenant)?.prefix ?? ''
   return isSuspended(table, prefix) ? 'TENANT_SUSPENDED' : undefined
 }
 

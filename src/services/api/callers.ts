@@ -2,7 +2,7 @@ import { RingsetError } from '@ringset/base'
 import { type Budget, Limiter, limiterEnv } from '@ringset/limits'
 import { type Current, hashOfApiKey } from '@ringset/net'
 import type { ApiOperator } from '@ringset/net/rpc'
-import type { RoutingTable, Tenant } from '@ringset/routing-table'
+import { findTenant, type RoutingTable, type TenantName } from '@ringset/routing-table'
 import {
   type ApiKey,
   type KeyStamp,
@@ -48,7 +48,7 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
   readonly via: ApiOperator['via'] | 'api'
   /** Undefined for operators. */
   readonly key?: ApiKey
-  readonly tenant?: Tenant | undefined
+  readonly tenant?: TenantName | undefined
   /** The bot's uid, for a bot key. */
   readonly bot?: string
   /** The only user that a bot key or user token may act as. */
@@ -106,13 +106,13 @@ export class KeyCaller implements Caller {
   readonly shape = keyShape
   readonly name: string
   readonly key: ApiKey
-  readonly tenant: Tenant | undefined
+  readonly tenant: TenantName | undefined
   protected readonly limits: CallLimits
 
   constructor(key: ApiKey, table: RoutingTable, limits: CallLimits) {
     this.name = key.name
     this.key = key
-    this.tenant = table.tenants.find(({ id }) => id === key.tenant)
+    this.tenant = findTenant(table, key.tenant)
     this.limits = limits
   }
 
@@ -130,8 +130,8 @@ export class KeyCaller implements Caller {
   }
 
   hasScope(scope: string): boolean {
-    // A tenant's key cannot manage roles, because a console role applies to all tenants.
-    if (scope === rolesScope && this.key.tenant !== '') return false
+    // A tenant's key cannot manage tenants, or console roles, which apply to all tenants.
+    if ((scope === rolesScope || scope === 'tenants:write') && this.key.tenant !== '') return false
     return this.key.scopes.includes(scope)
   }
 

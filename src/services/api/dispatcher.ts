@@ -221,7 +221,7 @@ export class Dispatcher {
   /** @param caller the caller, or undefined if the call was not authenticated. */
   #record(name: string, caller: Caller | undefined, startMs: number, problem?: Plain<Problem>) {
     const uid = caller?.actsAs
-    const tenants = this.#ports.table().table?.tenants ?? []
+    const tenants = this.#ports.table().table
     this.#options.recordRequest?.({
       type: 'request.api',
       name,

@@ -90,7 +90,7 @@ export function chooseGateways(
 ): GatewayChoice {
   const { uid } = query
   const owner = view.owner(view.slotOf(uid))
-  const tenant = tenantOf(uid, view.table?.tenants ?? [])?.id
+  const tenant = tenantOf(uid, view.table)?.id
   const rule = rules.ruleFor(tenant, query)
   const network = rules.placeOf(query.address)
   const zone = network?.zone ?? rules.homeZones.get(owner?.setId ?? '')

@@ -42,6 +42,7 @@ export {
   lifetimeMsOf,
   payloadOf
 } from '../foundation/events/push-payload.ts'
+export { TenantStore } from '../foundation/tenants/tenant-store.ts'
 export { Creations } from '../foundation/users/creations.ts'
 export { Deactivations } from '../foundation/users/deactivations.ts'
 export { hideWithdrawnGroups } from '../foundation/users/demotion.ts'

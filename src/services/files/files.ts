@@ -331,7 +331,7 @@ export class Files {
   #enter(uid: string): () => void {
     const budget = this.#uploads.of(uid)
     budget.enter()
-    const tenant = tenantOf(uid, this.#options.table()?.tenants ?? [])
+    const tenant = tenantOf(uid, this.#options.table())
     const release = this.#uploadPool.tryAcquire(tenant?.id)
     if (release === undefined) {
       budget.leave()

@@ -2,7 +2,7 @@ import { createHmac, randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/base'
 import { accountUid } from '@ringset/base/input'
 import { type StoredTeamLink, teamRecords } from '@ringset/protocol/records'
-import { requireOpen } from '@ringset/routing-table/access'
+import { isSuspended, refusalError, requireOpen } from '@ringset/routing-table/access'
 import { linkCode } from '../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Collection } from '../foundation/records/collection.ts'
@@ -139,6 +139,8 @@ export class TeamLinks {
     if (isId(id)) requireOpen(this.#context.table().table, this.#ownerOf(id))
     const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
     if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
+    if (isSuspended(this.#context.table().table, link.prefix))
+      throw refusalError('TENANT_SUSPENDED')
     if (this.#hasLostTenant(link) || !(await mayStillInvite(this.#context, link)))
       throw new RingsetError('INVITATION_INVALID')
     return { id, link }

@@ -16,6 +16,7 @@ import { Guests } from '../foundation/users/guests.ts'
 import { administratorMethods } from './administrators.ts'
 import { type ChangeSettings, namingOf, prepareNewTeam } from './new-team.ts'
 import { TeamLinks } from './team-links.ts'
+import { handleTenantTasks } from './tenant-tasks.ts'
 
 interface TeamOptions extends ServiceContext {
   /** Undefined in a node without the console. */
@@ -41,6 +42,7 @@ export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()
     new Guests(options).handleTasks()
+    handleTenantTasks(options)
     const stop = new Creations(options).handleTasks()
     context.routes.app.addHook('onClose', async () => stop())
     serveUserMethods(context, options)

@@ -1,8 +1,9 @@
 import { RingsetError } from '@ringset/base'
 import { parseSession } from '@ringset/protocol'
 import { EmptySlots, userDataPage } from '@ringset/protocol/packets'
-import { type RoutingTable, slotOfKey } from '@ringset/routing-table'
+import { type RoutingTable, slotOfKey, slotTotal, tenantOf } from '@ringset/routing-table'
 import type { ServiceContext } from '../foundation/context/context.ts'
+import { TenantStore } from '../foundation/tenants/tenant-store.ts'
 import { TeamLinks } from './team-links.ts'
 
 /** A page ends after this many requests, or after this long. */
@@ -12,6 +13,7 @@ const namesAtOnce = 8
 
 interface Visit {
   readonly prefix: string
+  readonly separator: string
   readonly position: string
   readonly reindexEpoch: number
   readonly findsDividedGroups: boolean
@@ -23,11 +25,13 @@ interface Visit {
  * the slots that such names can have. Rejects with router errors.
  */
 export async function visitTenant(context: ServiceContext, visit: Visit) {
-  const { prefix, position, reindexEpoch, findsDividedGroups, findsTakenHandles } = visit
+  const { prefix, separator, position, reindexEpoch, findsDividedGroups, findsTakenHandles } = visit
   const { table } = context.table()
   if (table === undefined || table.epoch < reindexEpoch) throw new RingsetError('NO_TABLE')
   if (position.startsWith('links ')) return await visitLinks(context, visit)
-  const { first, end } = slotsOfPrefix(table, prefix)
+  const { first, end } = separator
+    ? { first: 0, end: slotTotal(table) }
+    : slotsOfPrefix(table, prefix)
   const [, number = first, kind = 'users', last = ''] = /^(\d+) (\w+) (.*)$/s.exec(position) ?? []
   let [slot, groups, after] = [Number(number), kind === 'groups', last]
   const page = { users: [] as string[], groups: [] as string[] }
@@ -54,7 +58,7 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
     const request = { slot, groups, after, scansAhead }
     const found = await context.asBackend().request(slot, 'NAMES', request)
     empty.take(found)
-    const names = found.names.filter(name => name.startsWith(prefix))
+    const names = found.names.filter(name => isVisited(name, visit, table))
     page[groups ? 'groups' : 'users'].push(...names)
     while (names.length > 0) {
       await Promise.all(names.splice(0, namesAtOnce).map(groups ? visitGroup : visitUser))
@@ -79,21 +83,33 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
  * The last pages of a visit cover invitation links. A change of the tenant deletes its team links,
  * and its plan counts the unused personal links.
  */
-async function visitLinks(context: ServiceContext, { prefix, position, reindexEpoch }: Visit) {
+async function visitLinks(context: ServiceContext, visit: Visit) {
+  const { prefix, position, reindexEpoch } = visit
   const after = position.slice('links '.length) || undefined
   const pageOf = (invited: string[], next: string | undefined) => {
     const names = { users: [], groups: [], dividedGroups: [], newHandles: {}, takenHandles: {} }
     return { ...names, invited, next: next === undefined ? '' : `links ${next}` }
   }
   if (reindexEpoch > 0) {
+    const { splits, tenants } = context.table().table!
+    const split = splits?.find(one => one.prefix === prefix)
+    if (split && !tenants.some(one => one.prefix === prefix))
+      await new TenantStore(context).forget(split.tenant, prefix)
     return pageOf([], await new TeamLinks(context).deleteOlder(prefix, reindexEpoch, after))
   }
   const { accounts, next, isPartial } = await context.accounts.list(after, prefix)
   if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set that stores accounts is down')
   return pageOf(
-    accounts.flatMap(({ uid, state }) => (state === 'invited' ? uid : [])),
+    accounts.flatMap(({ uid, state }) =>
+      state === 'invited' && isVisited(uid, visit, context.table().table!) ? uid : []
+    ),
     next
   )
+}
+
+function isVisited(name: string, { prefix, separator }: Visit, table: RoutingTable): boolean {
+  if (separator === '') return name.startsWith(prefix)
+  return tenantOf(name, table)?.id !== tenantOf(name, { ...table, tenantSeparator: separator })?.id
 }
 
 async function groupsOwnedBy(context: ServiceContext, uid: string): Promise<string[]> {

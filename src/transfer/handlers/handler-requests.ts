@@ -267,7 +267,7 @@ export class HandlerRequests implements Ticking {
       name,
       key: mode === 'keyed' ? id : undefined,
       sequence: ++this.#sequence,
-      tenant: tenantOf(uid, this.#env.table().table?.tenants ?? [])?.id ?? '',
+      tenant: tenantOf(uid, this.#env.table().table)?.id ?? '',
       startedAtMs: nowMs,
       deadlineAtMs: nowMs + Math.min(timeoutMs, handlerLimits.timeoutMs),
       priceBytes: handlerLimits.priceBytes + data.length,

@@ -79,6 +79,7 @@ export class World {
     const config = parse(readFileSync(join(this.#checkout, 'cluster-configs/single.yaml'), 'utf8'))
     // Unlike the demo, this mode has the methods for accounts and guests.
     config.entry.signIn = 'accounts'
+    config.cluster.tenantSeparator = '/'
     const free = await freePorts(12)
     for (const owner of [config.nodes[0], ...config.nodes[0].roles]) {
       for (const field of Object.keys(owner).filter(field => field.endsWith('Port'))) {

@@ -360,6 +360,8 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     const failures: string[] = []
     for (const [i, method] of declaredMethods.entries()) {
       if (features.some(([, { needsEverySet }]) => needsEverySet?.test(method.name))) continue
+      // These examples begin by adding a tenant, which looks for its names in every set.
+      if (method.name.endsWith('Tenant')) continue
       const names = { name: userOf(`ex${i}`), bot: userOf(`ex${i}`, up, ':bot') }
       const stage = { ...names, uid, peer, group, old, text: 'cranes' }
       const example = await prepareExample(method, stage, call)

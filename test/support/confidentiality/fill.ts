@@ -35,8 +35,8 @@ export const commonEmoji = '👍'
 export const victimLeg = 'a'.repeat(12)
 export const victimDevice = 'laptop'
 /** A guest whom the keys may change, and a group without any data of the victim. */
-export const spareGuest = 'acme-gwen'
-const otherGroup = 'acme-visitors'
+export const spareGuest = 'acme.gwen'
+const otherGroup = 'acme.visitors'
 
 export class Filler {
   readonly #world: World
@@ -86,7 +86,7 @@ export class Filler {
       removedGuest.former.add(place)
     }
     await this.#api.demoteMember({ uid: people.demoted.uid, groups: [otherGroup] })
-    const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
+    const ban = [removed.uid, `acme.${this.#mark('roomBan', 'ban', room)}`]
     await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
     await this.#victim.block(blocked.uid)
     for (const { name: group } of groups) {
@@ -170,9 +170,9 @@ export class Filler {
     await new Push(subscriber).subscribe(subscription)
     await this.#addMqttSession()
 
-    const invited = await this.#api.inviteAccount({ uid: 'acme-ivy' })
+    const invited = await this.#api.inviteAccount({ uid: 'acme.ivy' })
     this.#adopt(invited.code, 'personal link')
-    const link = await this.#api.createTeamLink({ limit: 5, prefix: 'acme-' })
+    const link = await this.#api.createTeamLink({ limit: 5, prefix: 'acme.' })
     this.#adopt(link.code!, 'team link')
     ids.teamLink = link.id
     const bot = await this.#api.createBot({ uid: victimBot, name: this.#mark('profile', 'bot') })
@@ -180,15 +180,15 @@ export class Filler {
     const commands = [{ name: 'ask', description: this.#mark('profile', 'command') }]
     await this.#api.setBotCommands({ uid: victimBot, commands })
     const webhookUrl = `http://127.0.0.1:1/${this.#mark('botAddress', 'address of a bot')}`
-    await this.#api.createBot({ uid: 'acme-idle:bot', webhookUrl })
+    await this.#api.createBot({ uid: 'acme.idle:bot', webhookUrl })
   }
 
   async #addContacts(): Promise<void> {
-    const contact = `acme-${this.#mark('contact', 'contact')}`
+    const contact = `acme.${this.#mark('contact', 'contact')}`
     const sent = await this.#victim.send({ to: contact }, 'hello')
     await new Personal(this.#victim).save({ session: sent.session, msgid: sent.msgid })
     await this.#victim.updateSettings(sent.session, { muted: true })
-    const blocked = `acme-${this.#mark('contact', 'blocked user')}`
+    const blocked = `acme.${this.#mark('contact', 'blocked user')}`
     await this.#api.sendMessage({ from: blocked, to: victim, text: 'hello' })
     await this.#victim.block(blocked)
   }
@@ -204,7 +204,7 @@ export class Filler {
       this.#scheduled.set(text, place)
     }
     const about = {
-      session: `p2p/${victim}/acme-${this.#mark('scheduled', 'reminded peer')}`,
+      session: `p2p/${victim}/acme.${this.#mark('scheduled', 'reminded peer')}`,
       msgid: 1
     }
     await schedule.remind({ text: this.#mark('scheduled', 'reminder'), about }, time)
@@ -262,7 +262,7 @@ export class Filler {
 
   /** The group does not exist, because the key of its own tenant could list it. */
   async #addForeignReferences(): Promise<void> {
-    const session = `group/beta-${this.#mark('foreign', 'group of another tenant')}`
+    const session = `group/beta.${this.#mark('foreign', 'group of another tenant')}`
     const msgid = 1
     await new Personal(this.#victim).save({ session, msgid })
     const text = this.#mark('foreign', 'reminder about another tenant')
@@ -307,7 +307,7 @@ export class Filler {
     const { guestPlaces, people } = this.#world
     const { guest, otherGuest, removedGuest, expiredGuest } = people
     for (const place of guestPlaces) guest.joined.add(place)
-    await this.#api.createGroup({ group: otherGroup, owner: 'acme-host', exact: true })
+    await this.#api.createGroup({ group: otherGroup, owner: 'acme.host', exact: true })
     const names = guestPlaces.map(({ name }) => name)
     const groupsOf = {
       [guest.uid]: names,
@@ -339,7 +339,7 @@ export class Filler {
   }
 
   #newMember(place: Place): string {
-    return `acme-${this.#mark('member', 'member', place)}`
+    return `acme.${this.#mark('member', 'member', place)}`
   }
 
   #description(place: Place) {

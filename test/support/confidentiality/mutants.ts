@@ -24,7 +24,7 @@ interface LeakMutant {
 export const leakMutants: Readonly<Record<string, LeakMutant>> = {
   'a reminder quotes its message': {
     tests: 'no outsider|no delayed effect',
-    report: /a non-member gets by .*: late text in acme-closed/,
+    report: /a non-member gets by .*: late text in acme.closed/,
     plant: quoteInReminders
   },
   'a scheduled message is authorised only when it is stored': {

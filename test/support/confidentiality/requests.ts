@@ -64,7 +64,7 @@ const values: Readonly<Record<string, Values>> = {
   replyTo: optional(msgids),
   emoji: always(commonEmoji),
   words: always(commonWord),
-  handle: optional(always('vera', 'vera@acme', 'acme-vera')),
+  handle: optional(always('vera', 'vera@acme', 'acme.vera')),
   text,
   body: ({ text }) => [Buffer.from(text)],
   content: optional(({ place, text }) => [
@@ -120,7 +120,7 @@ const values: Readonly<Record<string, Values>> = {
   'SEARCH_OPEN.hasFiles': optional(always(true)),
   'SEARCH_OPEN.isRequired': optional(always(true)),
   'RETENTION.policy': optional(always({ maxAgeMs: 86_400_000, maxCount: 0 })),
-  'GROUP_MEMBERS.filter': optional(always({ prefix: 'acme-z', uids: [], only: 'all' })),
+  'GROUP_MEMBERS.filter': optional(always({ prefix: 'acme.z', uids: [], only: 'all' })),
   'GROUP_MEMBERS.enough': always(undefined),
   'GROUP_CHANGE.id': unique,
   'GROUP_CHANGE.trial': always(undefined),
@@ -175,16 +175,17 @@ const values: Readonly<Record<string, Values>> = {
   'AddGroupMembers.uids': ({ uid }) => [[uid]],
   'StreamMessage.from': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
   'StreamMessage.id': () => [`${++lastNumber}`],
-  'InviteAccount.uid': always('acme-new'),
-  'InviteGuest.uid': always('acme-new-guest'),
+  'InviteAccount.uid': always('acme.new'),
+  'InviteGuest.uid': always('acme.new-guest'),
   'UpdateGuest.groups': always([]),
   'UpdateGuest.uid': always(spareGuest),
   'DemoteMember.uid': always(spareGuest),
   'PromoteGuest.uid': always(spareGuest),
-  'RevokeInvitation.uid': always('acme-new'),
+  'RevokeInvitation.uid': always('acme.new'),
   removedGroups: always([]),
+  tenant: optional(always('acme')),
   'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
-  prefix: optional(always('acme-')),
+  prefix: optional(always('acme.')),
   ...Object.fromEntries(
     [...(await featureCoverage()).values()].flatMap(({ requestValues = {} }) =>
       Object.entries(requestValues)
@@ -203,7 +204,7 @@ const plainFields = new Set(
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
   deferred localTime timeZone ringSeconds maxDurationSeconds days until format allowPartial
-  digest unreadOnly pinned policy groupAdds notify`.split(/\s+/)
+  adopt quotaBytes retention digest unreadOnly pinned policy groupAdds notify`.split(/\s+/)
 )
 
 /** The holder of such a secret is not an outsider, so the requests have a wrong one or none. */
@@ -266,7 +267,7 @@ function declaredValues(operation: Operation, field: string): Values | undefined
   if (byRole) return scene => byRole(scene).map(value => (isList ? [value] : value))
   return ({ uid, place, session, text }) => {
     const { msgid, fileId: id } = place.targets[0]!
-    const names = { uid, peer: friend, group: place.name, name: 'acme-new', bot: victimBot }
+    const names = { uid, peer: friend, group: place.name, name: 'acme.new', bot: victimBot }
     const given = { ...names, session, text, msgid, old: msgid, id, code: '' }
     return [Reflect.get(method.example.request(given), field)]
   }

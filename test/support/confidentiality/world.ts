@@ -14,11 +14,11 @@ import { decidesAccess, type Place, type Viewer } from './rules.ts'
 import { spawning } from './spawning.ts'
 
 /** The owner of all data, and the other member of all groups. */
-export const victim = 'acme-vera'
-export const friend = 'acme-finn'
-export const victimBot = 'acme-helper:bot'
+export const victim = 'acme.vera'
+export const friend = 'acme.finn'
+export const victimBot = 'acme.helper:bot'
 /** A member of all groups who is erased. A guest then gets the same user name. */
-export const erasedMember = 'acme-erin'
+export const erasedMember = 'acme.erin'
 export const clusterName = 'confidential'
 export const setIds = ['s1', 's2']
 
@@ -28,7 +28,7 @@ export interface Caller extends Viewer {
 }
 
 const person = (name: string, uid: string, relation: Viewer['relation']): Caller => {
-  const tenant = (['acme', 'beta'] as const).find(id => uid.startsWith(`${id}-`)) ?? 'none'
+  const tenant = (['acme', 'beta'] as const).find(id => uid.startsWith(`${id}.`)) ?? 'none'
   return { name, uid, tenant, relation, joined: new Set(), former: new Set(), secret: '' }
 }
 
@@ -55,7 +55,7 @@ function groupPlaces(): Place[] {
   const group = (deciding: Record<string, string>, n: number, isDissolved = false): Place => {
     const others = names.map(name => [name, groupChoices[name][n % groupChoices[name].length]])
     const settings = { ...Object.fromEntries(others), ...deciding }
-    const name = ['acme', ...Object.values(deciding), ...(isDissolved ? ['ended'] : [])].join('-')
+    const name = `acme.${[...Object.values(deciding), ...(isDissolved ? ['ended'] : [])].join('-')}`
     return placeOf('group', name, groupSession(name), { settings, isDissolved })
   }
   // Each status has its own rotation. Otherwise, members could add users only in archived groups.
@@ -64,11 +64,14 @@ function groupPlaces(): Place[] {
   return [...chosen.map(one => group(one, turnOf(one))), group(all.find(isWidest)!, 0, true)]
 }
 
-/** One process with two sets, all ports and three tenants, and everyone who calls it. */
+/**
+ * One process with two sets, all ports and three tenants that share slots, and everyone who calls
+ * it.
+ */
 export class World {
   readonly markers = new Markers()
   readonly pair = placeOf('pair', friend, p2pSession(victim, friend))
-  readonly room = placeOf('room', 'acme-lobby', 'room/acme-lobby', {
+  readonly room = placeOf('room', 'acme.lobby', 'room/acme.lobby', {
     targets: [{ msgid: 1, fileId: '0'.repeat(32) }]
   })
   readonly groups = groupPlaces()
@@ -84,25 +87,25 @@ export class World {
   ]
   readonly owner = person('the owner', victim, 'owner')
   readonly people = {
-    otherTenant: person('a user of another tenant', 'beta-eve', 'stranger'),
+    otherTenant: person('a user of another tenant', 'beta.eve', 'stranger'),
     noTenant: person('a user without a tenant', 'nina', 'stranger'),
-    stranger: person('a non-member', 'acme-sam', 'stranger'),
-    blocked: person('a blocked user', 'acme-bert', 'stranger'),
-    left: person('a former member', 'acme-lena', 'left'),
-    removed: person('a removed member', 'acme-rudi', 'removed'),
-    banned: person('a banned member', 'acme-boris', 'lockedOut'),
-    deactivated: person('a deactivated member', 'acme-dora', 'lockedOut'),
-    bot: person('a bot that is no member', 'acme-spy:bot', 'bot'),
-    guest: person('a guest of two groups', 'acme-gus', 'guest'),
-    otherGuest: person('a guest of another group', 'acme-gil', 'guest'),
-    removedGuest: person('a removed guest', 'acme-greg', 'guest'),
-    expiredGuest: person('an expired guest', 'acme-gina', 'lockedOut'),
+    stranger: person('a non-member', 'acme.sam', 'stranger'),
+    blocked: person('a blocked user', 'acme.bert', 'stranger'),
+    left: person('a former member', 'acme.lena', 'left'),
+    removed: person('a removed member', 'acme.rudi', 'removed'),
+    banned: person('a banned member', 'acme.boris', 'lockedOut'),
+    deactivated: person('a deactivated member', 'acme.dora', 'lockedOut'),
+    bot: person('a bot that is no member', 'acme.spy:bot', 'bot'),
+    guest: person('a guest of two groups', 'acme.gus', 'guest'),
+    otherGuest: person('a guest of another group', 'acme.gil', 'guest'),
+    removedGuest: person('a removed guest', 'acme.greg', 'guest'),
+    expiredGuest: person('an expired guest', 'acme.gina', 'lockedOut'),
     demoted: {
-      ...person('a member who has become a guest', 'acme-dean', 'guest'),
+      ...person('a member who has become a guest', 'acme.dean', 'guest'),
       isDemoted: true
     },
     namesake: person('a guest with the name of an erased member', erasedMember, 'guest'),
-    foreignBot: person('a bot of another tenant', 'beta-spy:bot', 'bot')
+    foreignBot: person('a bot of another tenant', 'beta.spy:bot', 'bot')
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')
   /** Ids of the victim's resources that belong to no place. */
@@ -150,6 +153,8 @@ export class World {
   /** A key of the tenant `acme` for each scope, and one of `beta` with all scopes. */
   async createKeys(): Promise<{ ofScopes: Caller[]; foreign: Caller }> {
     const keys = new KeyOperator(this.test.cluster.control)
+    for (const tenant of ['acme', 'beta'])
+      await this.test.cluster.control.api.createTenant({ tenant, adopt: true })
     const create = async (tenant: 'acme' | 'beta', scopes: string[]): Promise<Caller> => {
       const name = `${tenant}-${scopes[0]!.replace(':', '-')}`
       const { secret } = await keys.create({
@@ -210,7 +215,7 @@ function configOf(node: Node): Partial<ClusterConfigInput> {
     cluster: {
       name: clusterName,
       slotCount: 64,
-      tenants: ['acme', 'beta'].map(id => ({ id, prefix: `${id}-`, slots: 16 })),
+      tenantSeparator: '.',
       isolateTenants: true,
       faultControl: true
     },

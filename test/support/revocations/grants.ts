@@ -250,6 +250,18 @@ const userKinds: Record<string, GrantKind> = {
       }
     }
   },
+  tenantErasure: {
+    storedIn: ['record local-tenant'],
+    async create({ api }, name) {
+      const tenant = name.toLowerCase()
+      await api.createTenant({ tenant })
+      return {
+        use: site =>
+          site.call('get-profiles', { uids: ['nobody'] }, site.test.token(`${tenant}/ann`)),
+        end: ({ api }) => api.eraseTenant({ tenant })
+      }
+    }
+  },
   deactivation: userUntil(
     ['deactivated', 'record local-deactivation'],
     ({ api }, uid) => api.deactivateUser({ uid, exact: true }),

@@ -53,7 +53,7 @@ export class Site {
     roles.push({ role: 'api', id: 'api1', httpPort: apiPort! })
     const nodes = [{ ...merged[0]!, roles }, small.find(({ id }) => id === secondNode)]
     // Each tenant adds this many slots.
-    const cluster = { ...layout.cluster, slotCount: 128 }
+    const cluster = { ...layout.cluster, slotCount: 128, tenantSeparator: '/' }
     const entry = {
       signIn: 'accounts',
       accounts: { secondFactor: 'optional' },

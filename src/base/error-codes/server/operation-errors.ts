@@ -101,10 +101,25 @@ export const operationErrors = {
     'The name is already taken, or the prefix overlaps with that of another tenant.',
     '`ringset tenant list` shows the prefixes, including those of removed tenants. Choose another name or prefix.'
   ),
+  TENANT_SEPARATOR_MISSING: refusal(
+    915,
+    'The cluster has not declared the character that ends the tenant in a name.',
+    'Run `ringset tenant separator /` once, or set `cluster.tenantSeparator` before the first start.'
+  ),
+  TENANT_HAS_NAMES: refusal(
+    916,
+    'Existing users or groups would join a tenant.',
+    'Choose another id or separator. To make them part of a new tenant, pass `adopt` or `--adopt`.'
+  ),
+  TENANT_ERASED: refusal(
+    917,
+    'The tenant is erased, or is being erased.',
+    'An erasure cannot be undone, and the id is never reused. Add a tenant with another id.'
+  ),
   TOO_MANY_TENANTS: refusal(
     913,
     'The cluster has no slot numbers left for another tenant.',
-    'You can re-add a removed tenant with its original prefix. New prefixes require another cluster.'
+    'Add the tenant without `--prefix`, so that it needs no slots. A removed tenant can also be added again with its original prefix.'
   ),
   TENANT_IN_USE: refusal(
     914,

@@ -1,7 +1,13 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { shellWord } from '@ringset/base'
-import { declaredTenants, type RoutingTable, reserveSlots } from '@ringset/routing-table'
+import {
+  declaredTenants,
+  findTenant,
+  type RoutingTable,
+  reserveSlots,
+  type Tenants
+} from '@ringset/routing-table'
 import { parse } from 'yaml'
 import { fromFeatureSettings } from '../feature-settings.ts'
 import { missingFileStore } from '../rules/file-rules.ts'
@@ -14,7 +20,8 @@ import { advice } from './supervisors.ts'
 /* The configuration guarantee: the configuration in the files is in effect. */
 
 /** The fields that were fixed at the first start of the cluster, or of a set. */
-export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> {
+export interface Foundation
+  extends Pick<RoutingTable, 'slotCount' | 'tenants' | 'tenantSeparator'> {
   readonly sets: readonly { readonly id: string; readonly weight: number }[]
 }
 
@@ -92,9 +99,12 @@ export function fixedDifferences(config: ClusterConfig, foundation: Foundation):
     declaredTenants(of)
       .map(({ id, prefix, count }) => `${id} "${prefix}" ${count}`)
       .join(', ') || 'none'
+  const separator = foundation.tenantSeparator ?? 'none'
   const pairs = [
     ['cluster.slotCount', wanted.slotCount, foundation.slotCount],
     ['cluster.tenants', tenantsText(wanted), tenantsText(foundation)],
+    // A separator can also be declared by a command, and the file then need not name it.
+    ['cluster.tenantSeparator', wanted.tenantSeparator ?? separator, separator],
     ...wanted.sets.map(({ id, weight }) => {
       const inForce = foundation.sets.find(set => set.id === id)?.weight ?? weight
       return [`sets.${id}.weight`, weight, inForce] as const
@@ -118,7 +128,7 @@ interface Dependency {
   /** The names of the fields among which `field` is matched. Default: `settableFields`. */
   readonly among?: () => readonly string[]
   /** Returns the field's unmet prerequisite, if any. */
-  missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
+  missing(config: ClusterConfig, tenants: Tenants): string | false | undefined
 }
 
 function unknown(kind: string, named: readonly (string | undefined)[], known: readonly string[]) {
@@ -132,13 +142,19 @@ function tenantIn(
 ): Dependency['missing'] {
   return (config, tenants) => {
     const named = itemsOf(config).map(({ tenant }) => tenant)
-    return unknown('tenant', named, tenants)
+    const known = named.flatMap(id => findTenant(tenants, id ?? '')?.id ?? [])
+    return unknown('tenant', named, known)
   }
 }
 
 const dependencies: readonly Dependency[] = [
   { field: 'retention.quotas', isSerious: true, missing: tenantIn(it => it.retention.quotas) },
-  { field: 'retention.tenants', isSerious: true, missing: tenantIn(it => it.retention.tenants) },
+  // This policy is stored in a tenant's slots. `updateTenant` sets that of any tenant.
+  {
+    field: 'retention.tenants',
+    isSerious: true,
+    missing: (config, { tenants }) => tenantIn(it => it.retention.tenants)(config, { tenants })
+  },
   { field: 'entry.rules', isSerious: true, missing: tenantIn(it => it.entry.rules) },
   { field: 'handlers.endpoints', isSerious: true, missing: tenantIn(it => it.handlers.endpoints) },
   { field: 'handlers.services', missing: tenantIn(it => it.handlers.services) },
@@ -177,10 +193,9 @@ const allDependencies = fromFeatureSettings((features): Dependency[] => [
  * @param foundation the cluster's immutable fields. By default, they are derived from `config`.
  */
 export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
-  const tenants = foundation.tenants.map(({ id }) => id)
   return allDependencies().flatMap(
     ({ field: start, isSerious, among = settableFields, missing }) => {
-      const reason = missing(config, tenants)
+      const reason = missing(config, foundation)
       if (!reason) return []
       return among()
         .filter(name => name.startsWith(start))

@@ -28,8 +28,10 @@ const rules: Readonly<Record<string, Rule>> = {
       report
     )
   },
-  'tenant-prefixes-apart': ({ cluster: { tenants } }, report) => {
+  'tenant-prefixes-apart': ({ cluster: { tenants, tenantSeparator } }, report) => {
     for (const [i, { prefix }] of tenants.entries()) {
+      if (tenantSeparator !== undefined && prefix.includes(tenantSeparator))
+        report(['cluster', 'tenants', i, 'prefix'], 'must not contain `cluster.tenantSeparator`')
       const other = tenants.find((tenant, j) => j !== i && prefix.startsWith(tenant.prefix))
       if (other === undefined) continue
       report(

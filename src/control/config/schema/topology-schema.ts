@@ -1,3 +1,4 @@
+import { tenantSeparators } from '@ringset/routing-table'
 import { z } from 'zod'
 import { apiRole } from './api-schema.ts'
 import {
@@ -14,6 +15,7 @@ import {
   replicaNumber,
   settable,
   text,
+  withNote,
   word,
   yesNoOrAuto,
   yesOrNo
@@ -91,6 +93,11 @@ export const cluster = z.strictObject({
       'More slots balance the load better, and make each move smaller. Fewer slots make the routing table smaller.'
   }),
   tenants: z.array(tenant).max(64).default([]),
+  tenantSeparator: withNote(z.enum(tenantSeparators).optional(), {
+    about:
+      'The character that ends the [tenant](../operate/tenants.md#declare-a-separator) in a name, such as `/` in `acme/ann`. It applies at the first start; later, use `ringset tenant separator`.',
+    tradeOff: 'It can never change, and every name that contains it may belong to a tenant.'
+  }),
   isolateTenants: yesNoOrAuto({
     about:
       'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant. `auto` is yes, except in a cluster that began before 6.0.0.',

@@ -17,6 +17,7 @@ import {
 } from '@ringset/control/interface'
 import { type AccessChange, revoked } from '@ringset/protocol/records'
 import { keyStampsIn } from '@ringset/protocol/server'
+import { findTenant } from '@ringset/routing-table'
 import { isLeaked, keyIdOf, type LeakedKey, rolesScope } from '@ringset/routing-table/access'
 import { readAccess } from './access-lists.ts'
 import { type ChosenData, chosenDataOf } from './history.ts'
@@ -117,7 +118,7 @@ function knownKeys({ table, logs }: ChosenData): KnownKey[] {
     const lost = records.flatMap(({ kind, subject }) =>
       kind === 'keyScope' && subject.startsWith(hash) ? subject.split(' ')[1]! : []
     )
-    const prefix = table.tenants.find(({ id }) => id === tenant)?.prefix ?? ''
+    const prefix = findTenant(table, tenant)?.prefix ?? ''
     const facts = { createdAtMs, revokedAtMs: undefined, prefix, scopes: [...scopes, ...lost] }
     return { id: keyIdOf(hash), name, ...facts }
   })

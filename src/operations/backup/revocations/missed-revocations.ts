@@ -49,6 +49,7 @@ const deletionKinds: readonly RevocationKind[] = [
   'edit',
   'dissolution',
   'groupDeletion',
+  'tenantErasure',
   'erasure'
 ]
 

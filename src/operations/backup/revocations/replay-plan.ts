@@ -21,7 +21,7 @@ import {
   voidLink
 } from '@ringset/protocol/records'
 import { permissionsIn } from '@ringset/protocol/server'
-import { ancestorsOf, familyOf, modeOf, type RoutingTable } from '@ringset/routing-table'
+import { ancestorsOf, familyOf, modeOf, type RoutingTable, tenantOf } from '@ringset/routing-table'
 import { backupMarginMs } from './bounded-log.ts'
 import type { ChosenData, History } from './history.ts'
 import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'
@@ -116,10 +116,10 @@ export function planOf(input: ReplayInput): ReplayPlan {
   // An interrupted run may have taken the role away already.
   const isOfOwner = ({ kind, name, subject }: AccessChange): boolean =>
     kind === 'membership' && [subject, noOwner].includes(chosen.groups.get(name)!.owner)
-  const prefixes = ['', ...chosen.table.tenants.map(({ prefix }) => prefix)]
+  const isKnown = (prefix: string) => (tenantOf(prefix, chosen.table)?.prefix ?? '') === prefix
   const voidsSignIns =
     gap !== undefined ||
-    effective.some(({ kind, name }) => kind === 'cutoff' && !prefixes.includes(name)) ||
+    effective.some(({ kind, name }) => kind === 'cutoff' && !isKnown(name)) ||
     // An identity provider accepts only the newest refresh token of a sign-in.
     reverted.some(({ kind, record }) => kind === 'role' && record.value.provider !== undefined)
   return {

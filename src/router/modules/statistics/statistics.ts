@@ -1,17 +1,20 @@
+import { countedDays, dayOf, tenantPartition } from '@ringset/protocol/features'
 import type { ModuleTerm } from '#conversation/conversation.ts'
 import type { Hooks } from '#conversation/hooks.ts'
 import type { Host } from '#conversation/host.ts'
 import type { MachineListener, RouterState } from '#conversation/router-state.ts'
-import { commit, retry } from '#kernel/leader/steps.ts'
+import { commit, eachPage, retry } from '#kernel/leader/steps.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import { untilNewTable } from '#kernel/leader/tasks.ts'
 import type { Leader, RouterModule } from '#kernel/module.ts'
 import { ActiveUsers } from './leader/active-users.ts'
 import type { StatisticsState } from './state/daily-counts.ts'
-import { DailyCounts } from './state/daily-counts.ts'
+import { countsPrefix, DailyCounts } from './state/daily-counts.ts'
 import { statisticsCommands } from './state/statistics-commands.ts'
 
 type Ports = ModuleTerm & { readonly machine: StatisticsState }
+
+const pageBytes = 16 * 1024
 
 const newActiveUsers = (host: Host): ActiveUsers => new ActiveUsers(host)
 
@@ -29,8 +32,14 @@ export const statisticsModule = {
     const activeUsers = term.lasting(newActiveUsers)
     return {
       shares: { activeUsers },
-      tasks: [{ run: () => countRealUsers(term), ignoresFence: true }],
-      on: { wasConnected: (uid, wallMs) => activeUsers.add(uid, wallMs) }
+      tasks: [
+        { run: () => countRealUsers(term), ignoresFence: true },
+        { run: () => findUnsaved(term, activeUsers.changedTenants), workKind: 'sweep' }
+      ],
+      on: {
+        wasConnected: (uid, wallMs) => activeUsers.add(uid, wallMs),
+        tenantCounted: prefix => void activeUsers.changedTenants.add(prefix)
+      }
     } satisfies Leader<MachineListener>
   }
 } satisfies RouterModule<StatisticsState, Ports>
@@ -41,4 +50,23 @@ function* countRealUsers(term: Ports): Steps {
     yield* retry(() => commit(term, statisticsCommands.countRealUsers, {}))
   }
   yield untilNewTable
+}
+
+/** Finds the tenants with recent counts, which an earlier process may not have saved. */
+function* findUnsaved(term: Ports, changed: Set<string>): Steps {
+  const { dailyCounts, tenants } = term.machine
+  const start = countsPrefix + tenantPartition('')
+  const firstDay = dayOf(term.env.wallMs()) - countedDays
+  if (tenants.tenancy(term.rows).separator !== '') {
+    yield* eachPage(term, countsPrefix, pageBytes, function* (page) {
+      for (const prefix of page.flatMap(([key]) =>
+        key.startsWith(start) ? key.slice(start.length) : []
+      )) {
+        const days = dailyCounts.of(term.rows, tenantPartition(prefix))
+        if (days.some(({ day }) => day >= firstDay)) changed.add(prefix)
+      }
+      yield
+    })
+  }
+  for (;;) yield untilNewTable
 }

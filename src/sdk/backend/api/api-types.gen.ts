@@ -2550,6 +2550,108 @@ export interface RemoveWebhookRequest {
   readonly id: string
 }
 
+/** Which users to list. */
+export interface ListUsersRequest {
+  /** `nextPageToken` of the previous response. */
+  readonly pageToken?: string | undefined
+  /** Only the users of this tenant. */
+  readonly tenant?: string | undefined
+}
+
+/** Which groups to list. */
+export interface ListGroupsRequest {
+  /** `nextPageToken` of the previous response. */
+  readonly pageToken?: string | undefined
+  /** Only the groups of this tenant. */
+  readonly tenant?: string | undefined
+}
+
+/** Names a tenant. */
+export interface TenantRequest {
+  /** Its id. */
+  readonly tenant: string
+}
+
+/** A tenant to add. */
+export interface CreateTenantRequest {
+  /** Its id: 1 to 31 characters from `a-z 0-9 _ -`. It never changes. */
+  readonly tenant: string
+  /** Whether existing users and groups with its prefix may become part of it. */
+  readonly adopt?: boolean | undefined
+  /** See `UpdateTenantRequest`. */
+  readonly quotaBytes?: number | undefined
+  /** See `UpdateTenantRequest`. */
+  readonly retention?: RetentionPolicy | undefined
+}
+
+/** The limits of a tenant that change. */
+export interface UpdateTenantRequest {
+  /** Its id. */
+  readonly tenant: string
+  /** The most that it may store, before replication; 0 for no limit. */
+  readonly quotaBytes?: number | undefined
+  /** When its messages expire. The cluster's policy applies too. A stricter policy takes effect after `retention.graceMs`. */
+  readonly retention?: RetentionPolicy | undefined
+}
+
+/** A customer organisation. */
+export interface Tenant {
+  /** Its id. */
+  readonly tenant: string
+  /** The beginning of the names of its users, groups and rooms. */
+  readonly prefix: string
+  /** Its state. */
+  readonly state: 'active' | 'suspended' | 'erasing' | 'erased'
+  /** When it was created; absent if it was added with slots of its own. */
+  readonly createdAtMs?: number | undefined
+  /** The quota from `UpdateTenant`; 0 for none. */
+  readonly quotaBytes: number
+  /** The policy from `UpdateTenant`. */
+  readonly retention: RetentionPolicy
+  /** When a stricter `retention` takes effect, if that is still to come. */
+  readonly retentionFromMs?: number | undefined
+  /** Only from `GetTenant`: what it stores, as its quota counts it. Absent while a set is down. */
+  readonly storedBytes?: number | undefined
+  /** Once its erasure has begun: how many users have been erased. */
+  readonly erasedUsers?: number | undefined
+  /** Once its erasure has begun: how many groups have been deleted. */
+  readonly deletedGroups?: number | undefined
+}
+
+/** A page of tenants. */
+export interface ListTenantsResponse {
+  /** About 200. */
+  readonly tenants: ReadonlyArray<Tenant>
+  /** Absent on the last page. */
+  readonly nextPageToken?: string | undefined
+  /** True if a set is down, and its part of this page is missing. */
+  readonly isPartial: boolean
+}
+
+/** A page of a tenant's export. */
+export interface ExportTenantRequest {
+  /** Its id. */
+  readonly tenant: string
+  /** `nextPageToken` of the previous response. */
+  readonly pageToken?: string | undefined
+}
+
+/** A part of one group or one user. A page may be empty although more follow. */
+export interface ExportTenantResponse {
+  /** The group that `members` and `messages` belong to. */
+  readonly group?: Group | undefined
+  /** Up to 5,000 of its members. */
+  readonly members: ReadonlyArray<GroupMember>
+  /** Up to 200 of its messages, oldest first. */
+  readonly messages: ReadonlyArray<Message>
+  /** The user that `user` belongs to. */
+  readonly uid?: string | undefined
+  /** A page of that user's export, which has the messages that the user sent in direct conversations. */
+  readonly user?: ExportUserResponse | undefined
+  /** Absent on the last page. */
+  readonly nextPageToken?: string | undefined
+}
+
 /** The methods of the server API. */
 export interface Methods<Options> {
   /** Describes the caller's key, and lists the enabled features. A user or a bot can call it. */
@@ -2605,7 +2707,7 @@ export interface Methods<Options> {
   /** Returns the online state and the connected devices of up to 500 users, including users who hide their state from their contacts. Needs the scope `users:read`. */
   readonly getUsers: (request: GetUsersRequest, options?: Options) => Promise<GetUsersResponse>
   /** Lists the users who have a profile or a conversation, in no particular order. A user who gets the first conversation during the listing may appear twice. Needs the scope `users:read`. */
-  readonly listUsers: (request?: PageRequest, options?: Options) => Promise<ListUsersResponse>
+  readonly listUsers: (request?: ListUsersRequest, options?: Options) => Promise<ListUsersResponse>
   /** Tells whether a uid looks like a mistake. Only a cluster with built-in accounts or OpenID Connect knows its users; any other reports no mistake. Needs the scope `users:read`. */
   readonly checkUser: (request: CheckUserRequest, options?: Options) => Promise<CheckUserResponse>
   /** Returns the profiles of up to 500 users. Needs the scope `users:read`. A bot can call it. */
@@ -2689,7 +2791,7 @@ export interface Methods<Options> {
   /** Returns the settings and the state of a group. Needs the scope `groups:read`. A user or a bot can call it. */
   readonly getGroup: (request: GroupRequest, options?: Options) => Promise<Group>
   /** Lists all groups, including dissolved ones, in no particular order. Needs the scope `groups:read`. */
-  readonly listGroups: (request?: PageRequest, options?: Options) => Promise<ListGroupsResponse>
+  readonly listGroups: (request?: ListGroupsRequest, options?: Options) => Promise<ListGroupsResponse>
   /** Lists or searches the members. In each page the owner and the admins come first. A page counts as one further call for each 500 members. Needs the scope `groups:read`. A user or a bot can call it. */
   readonly listGroupMembers: (request: ListGroupMembersRequest, options?: Options) => Promise<ListGroupMembersResponse>
   /** Lists the members who have read a message, in a group of up to 100 members. Needs the scope `groups:read`. A user can call it. */
@@ -2728,6 +2830,22 @@ export interface Methods<Options> {
   readonly endCall: (request: EndCallRequest, options?: Options) => Promise<EndCallResponse>
   /** Dials two or more telephones over the SIP trunk, and joins those that answer. It returns at once; events report each leg. It needs an `Idempotency-Key`. Needs the scope `calls:dial`. */
   readonly dialConference: (request: DialConferenceRequest, options?: Options) => Promise<DialedConference>
+  /** Adds a tenant. Its users, groups and rooms are those whose names begin with its `prefix`: its id and the cluster's separator. It shares the sets with other tenants. Fails with `TENANT_OVERLAPS` if the id is taken, and with `TENANT_HAS_NAMES` if such names exist already. Needs the scope `tenants:write`. */
+  readonly createTenant: (request: CreateTenantRequest, options?: Options) => Promise<Tenant>
+  /** Returns a tenant, with its storage and the progress of its erasure. A key with a tenant can read only that one. `GetStatistics` has its usage by day. Needs the scope `tenants:read`. */
+  readonly getTenant: (request: TenantRequest, options?: Options) => Promise<Tenant>
+  /** Lists all tenants by id, including erased ones. Not for a key with a tenant. Needs the scope `tenants:read`. */
+  readonly listTenants: (request?: PageRequest, options?: Options) => Promise<ListTenantsResponse>
+  /** Changes a tenant's quota or retention policy. A set that is down applies it when it is back. Needs the scope `tenants:write`. */
+  readonly updateTenant: (request: UpdateTenantRequest, options?: Options) => Promise<Tenant>
+  /** Closes a tenant's connections, and refuses its users, bots and keys. Nothing is deleted. Needs the scope `tenants:write`. */
+  readonly suspendTenant: (request: TenantRequest, options?: Options) => Promise<Tenant>
+  /** Ends a suspension. Needs the scope `tenants:write`. */
+  readonly resumeTenant: (request: TenantRequest, options?: Options) => Promise<Tenant>
+  /** Returns one page of a tenant's data: first its groups, then its users. It also needs the scope `messages:read`. A key with a tenant can export only that one. Needs the scope `users:export`. */
+  readonly exportTenant: (request: ExportTenantRequest, options?: Options) => Promise<ExportTenantResponse>
+  /** Ends a tenant's access at once, and begins to delete its keys, groups, users and files. It cannot be undone, and the id is never reused. The cluster continues by itself; call `GetTenant` until the state is `erased`. Needs the scope `tenants:write`. */
+  readonly eraseTenant: (request: TenantRequest, options?: Options) => Promise<Tenant>
   /** Returns daily statistics for up to two years. A key with a tenant gets those of its tenant. Each 30 days count as a further call for the rate limit. Needs the scope `statistics:read`. */
   readonly getStatistics: (request?: GetStatisticsRequest, options?: Options) => Promise<Statistics>
   /** Sends a text message to a phone, within the daily quota of the key. Success means that the gateway has accepted it. Needs the scope `sms:send`. */

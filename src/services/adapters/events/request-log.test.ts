@@ -21,7 +21,7 @@ function open() {
     clock: { nowMs: Date.now, wallMs: Date.now },
     log: silentLog,
     metrics: { ...noMetrics, count },
-    tenants: () => [{ id: 'acme', prefix: 'acme-', first: 0, count: 1 }],
+    tenants: () => ({ tenants: [{ id: 'acme', prefix: 'acme-', first: 0, count: 1 }] }),
     isPaused: () => state.isPaused
   })
   const add = (filter: object, before = async () => {}): PublicEvent[] => {

@@ -3,7 +3,7 @@ import { pause, within } from '@ringset/base/async'
 import { requestTypesOf, type SinkConfig } from '@ringset/control/config'
 import { FailureLog } from '@ringset/net'
 import type { RecordRequest } from '@ringset/protocol/features'
-import type { Tenant } from '@ringset/routing-table'
+import { findTenant, type Tenants } from '@ringset/routing-table'
 import type { PublicEvent } from '../../foundation/events/event-format.ts'
 import { reasonOf } from './exporter.ts'
 import type { Sink } from './sink.ts'
@@ -19,7 +19,7 @@ const lastRecordsMs = 1_000
 export interface RequestLogPorts extends Instruments {
   readonly nodeId: string
   readonly bootId: number
-  tenants(): readonly Tenant[]
+  tenants(): Tenants | undefined
   /** Whether delivery to a sink is paused. Its records stay queued. */
   isPaused(sinkId: string): boolean
 }
@@ -65,7 +65,7 @@ export class RequestLog {
       data: { ...facts, durationMs: Math.round(durationMs * 10) / 10, node }
     } as PublicEvent
     // A tenant's API key has no uid, so attribute its calls to the tenant's prefix.
-    const owner = facts.uid ?? this.#ports.tenants().find(({ id }) => id === facts.tenant)?.prefix
+    const owner = facts.uid ?? findTenant(this.#ports.tenants(), facts.tenant ?? '')?.prefix
     for (const { config, types, waiting } of this.#outputs) {
       const { prefixes } = config
       if (!types.includes(type)) continue

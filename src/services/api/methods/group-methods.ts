@@ -43,7 +43,7 @@ function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string)
   return actor.group(group, { uid, key: idempotency?.contentId })
 }
 
-async function shownGroup(request: OfGroup, call: Call) {
+export async function shownGroup(request: OfGroup, call: Call) {
   const group = groupOf(request, call)
   const info = await group.info()
   // Anyone with the invitation code can change the membership. For a user, the router has already
@@ -84,12 +84,12 @@ export const groupMethods = {
   listGroups: {
     callers: [],
     reveals: 'anything',
-    names: {},
+    names: { tenant: 'text' },
     retry: 'safe',
     paging: { items: 'groups' },
     example: emptyExample,
-    async run({ pageToken }, call) {
-      const { names, ...page } = await namePage(call, 'groups', pageToken)
+    async run(request, call) {
+      const { names, ...page } = await namePage(call, 'groups', request)
       const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
       return { groups, ...page }
     }

@@ -67,7 +67,8 @@ const searchMs = { withResults: 1_000, empty: 10_000 } as const
 const readBytes = 256 * 1024
 
 const pageWorkOf = ({ caller }: Call): number => pageWorkBytes[caller.actsAs ? 'user' : 'key']
-const isPageFull = (call: Call): boolean => (currentWork()?.spentBytes ?? 0) >= pageWorkOf(call)
+export const isPageFull = (call: Call): boolean =>
+  (currentWork()?.spentBytes ?? 0) >= pageWorkOf(call)
 
 /** @param from the exclusive msgid bound at which reading starts. */
 async function readMessages(

@@ -15,6 +15,7 @@ import { personalMethods } from './personal-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
 import { syncMethods } from './sync-methods.ts'
+import { tenantMethods } from './tenant-methods.ts'
 import { userMethods } from './user-methods.ts'
 
 const coreMethods: Partial<Methods> = {
@@ -29,7 +30,8 @@ const coreMethods: Partial<Methods> = {
   ...groupMethods,
   ...personalMethods,
   ...profileMethods,
-  ...roomMethods
+  ...roomMethods,
+  ...tenantMethods
 }
 
 /** The core and feature methods, and the features' per-node state. */

@@ -6,6 +6,7 @@ import { signToken } from '@ringset/net/server'
 import { checkUid, isBotUid } from '@ringset/protocol'
 import type { UserChange } from '@ringset/protocol/packets'
 import { hasOperatorBan, issuedGuestOrigin, noKey } from '@ringset/routing-table/access'
+import { slotsOfTenant } from '../../foundation/tenants/name-scan.ts'
 import { Creations } from '../../foundation/users/creations.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
@@ -273,12 +274,12 @@ export const userMethods = {
   listUsers: {
     callers: [],
     reveals: 'anything',
-    names: {},
+    names: { tenant: 'text' },
     retry: 'safe',
     paging: { items: 'users' },
     example: emptyExample,
-    async run({ pageToken }, call) {
-      const { names, ...page } = await namePage(call, 'users', pageToken)
+    async run(request, call) {
+      const { names, ...page } = await namePage(call, 'users', request)
       return { users: await usersOf(call, names), ...page }
     }
   },
@@ -328,7 +329,11 @@ export const userMethods = {
       const list = `export ${uid}`
       const page = await call
         .asBackend()
-        .exportUser(uid, pageCursorOf(call, pageToken, list), call.caller.tenant)
+        .exportUser(
+          uid,
+          pageCursorOf(call, pageToken, list),
+          slotsOfTenant(call, call.caller.tenant)
+        )
       return {
         user: page.user && {
           ...withoutForeignItems(call, page.user),

@@ -202,7 +202,7 @@ export class SyncDevices {
     let client = this.#clients.get(key)
     if (client !== undefined) return client
     if (this.#isClosed) throw new RingsetError('UNREACHABLE')
-    const tenant = tenantOf(uid, this.#context.table().table?.tenants ?? [])
+    const tenant = tenantOf(uid, this.#context.table().table)
     const release = this.#pool.tryAcquire(tenant?.id)
     if (release === undefined) throw new RingsetError('OVERLOADED')
     const finished = Promise.resolve()

@@ -24,7 +24,7 @@ async function setUp() {
       records: new Records(store),
       wallMs,
       cluster: { isolateTenants: false },
-      tenants: () => [],
+      tenants: () => ({ tenants: [] }),
       isVisible: (viewer, uid) => guestScopes.isVisible(viewer, uid),
       guestContacts: async () => ({ uids: ['u-ann', 'u-bob'], isPartial: false })
     })

@@ -14,6 +14,19 @@ import type { CreationSource } from './creation-source.ts'
 import type { NodeBackend } from './node-backend.ts'
 import type { UserCalls } from './user-calls.ts'
 
+/** The arbiter's calls that services may make. The node checks them against its interface. */
+interface TableCalls {
+  changeAccess(request: {
+    change: 'suspend' | 'resume'
+    tenant: string
+    sets: string[]
+  }): Promise<{ epoch: number }>
+  changeCreation(
+    request: Creation & { change: 'assign' | 'restrict' | 'lift' }
+  ): Promise<{ epoch: number }>
+  revokeApiKey(request: { hash: string }): Promise<{ epoch: number }>
+}
+
 /** The node services available to a feature: see docs/internals/extending.md and ADR 209. */
 export interface ServiceContext extends Instruments {
   /** The live configuration, which is updated in place. */
@@ -31,6 +44,10 @@ export interface ServiceContext extends Instruments {
   creationSources(): Promise<CreationSource[]>
   /** Resolves once the nodes that respond have the change: see `withCreation` in the arbiter. */
   changeCreation(change: 'assign' | 'restrict' | 'lift', creation: Creation): Promise<void>
+  /**
+   * Makes a call at the arbiter leader, and resolves once the nodes that respond have its table.
+   */
+  changeTable(call: (calls: TableCalls) => Promise<{ epoch: number }>): Promise<void>
   /** Whether this node is in a drained zone. It should then release its leases. */
   isDrained(): boolean
   /**

@@ -24,7 +24,7 @@ function setUp(upgrade: { era: TermEra } = { era: 'new' }) {
       cluster,
       wallMs: store.wallMs,
       termEra: () => upgrade.era,
-      tenants: () => tenants
+      tenants: () => ({ tenants })
     })
   const onLayout = vi.spyOn(store.records, 'onLayout')
   const directory = open(store.records)
@@ -324,7 +324,7 @@ describe('a tenant that is added or removed', () => {
       records: store.records,
       cluster,
       wallMs: store.wallMs,
-      tenants: () => table.tenants,
+      tenants: () => table,
       splits: () => table.splits
     })
     const change = (exists: boolean, changedEpoch: number): void => {

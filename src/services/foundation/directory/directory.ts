@@ -3,7 +3,13 @@ import { accountUid } from '@ringset/base/input'
 import { checkUid, isUid } from '@ringset/protocol'
 import { nameWords, type Profile, type ProfileChange } from '@ringset/protocol/features'
 import { directoryRecords, type StoredProfile } from '@ringset/protocol/records'
-import { noTenant, type Tenant, type TenantSplit, tenantOf } from '@ringset/routing-table'
+import {
+  findTenant,
+  noTenant,
+  type TenantSplit,
+  type Tenants,
+  tenantOf
+} from '@ringset/routing-table'
 import { LRUCache } from 'lru-cache'
 import { Addresses } from '../records/addresses.ts'
 import type { Collection } from '../records/collection.ts'
@@ -53,7 +59,7 @@ export interface DirectoryOptions {
   readonly cluster: { readonly isolateTenants: boolean | 'auto' }
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
-  tenants(): readonly Tenant[] | undefined
+  tenants(): Tenants | undefined
   /** See `GuestScopes.isVisible`. */
   isVisible(viewer: string, uid: string, isConfined: boolean): Promise<boolean>
   /** Whether the permissions forbid users to find each other. Default: no. */
@@ -470,11 +476,11 @@ export class Directory {
   }
 
   #prefixNamed(label: string): string | undefined {
-    const tenant = this.#tenants().find(({ id }) => id === label)
+    const tenant = findTenant(this.#tenants(), label)
     return tenant?.prefix ?? (label === noTenant ? '' : undefined)
   }
 
-  #tenants(): readonly Tenant[] {
+  #tenants(): Tenants {
     const tenants = this.#options.tenants()
     if (tenants === undefined) throw new RingsetError('NO_TABLE')
     return tenants

@@ -161,7 +161,7 @@ export class Records {
       pauses.set(setId, Math.floor(found / duePerPoll))
     }
     const timer = setInterval(() => {
-      if (source.tasks === undefined) this.#runLayoutHandlers()
+      this.#runLayoutHandlers()
       for (const setId of source.setIds()) {
         const pause = pauses.get(setId) ?? 0
         if (pause === 0) void poll(setId)

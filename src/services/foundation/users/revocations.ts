@@ -26,6 +26,7 @@ import {
 } from '@ringset/protocol/records'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
+import { TenantStore } from '../tenants/tenant-store.ts'
 import { Creations } from './creations.ts'
 import { Deactivations } from './deactivations.ts'
 import { Guests } from './guests.ts'
@@ -187,6 +188,9 @@ const executors: Record<SlotKind, Executor> = {
   },
   deactivation: ({ name }, context) =>
     new Deactivations(context).deactivate(name, 'operator', true),
+  // A tenant that this history cannot name has no data in it.
+  tenantErasure: ({ subject }, context) =>
+    new TenantStore(context).beginErasure(subject).catch(ignoring('TENANT_UNKNOWN')),
   retirement: ({ name }, context) => retire(context, name),
   async erasure({ name, createdAtMs }, context) {
     const { accounts, asBackend } = context

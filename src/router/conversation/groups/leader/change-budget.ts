@@ -11,6 +11,7 @@ import { changeKeysMax } from '#conversation/messages/leader/append-check.ts'
 import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
+import { SessionHome } from '#conversation/retention/state/tenant-bytes.ts'
 import type { Term } from '#conversation/term.ts'
 import { ChangeIds } from '../state/change-ids.ts'
 import { decide } from '../state/group-rules.ts'
@@ -46,15 +47,14 @@ export class ChangeBudget {
   /** Refuses a change by a user or a back end if the group's tenant has reached its quota. */
   tenantRefusal(payload: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
     const { session, change } = payload
-    if (freeActions.has(change.action) || !this.#term.limits.retention.quotas?.length)
-      return undefined
+    if (freeActions.has(change.action) || !this.#tenantQuota.isUsed) return undefined
     const isDemotion = change.action === 'role' && change.role === 'member'
     if (isDemotion || this.#isRetry(payload)) return undefined
-    const { slot } = sessionRowOf(this.#term, session)
+    const home = new SessionHome(sessionRowOf(this.#term, session))
     // At the quota, ration these actions instead of refusing them. Moderation must keep working,
     // and deactivating an owner must be able to transfer the group.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
-    return this.#tenantQuota.refusal(slot, workOfValue(change, 0), atQuota)
+    return this.#tenantQuota.refusal(home, workOfValue(change, 0), atQuota)
   }
 
   #isRetry(payload: PayloadOf<'GROUP_CHANGE'>): boolean {

@@ -74,8 +74,8 @@ describe('the name of a new group', () => {
 
   it('reserves nothing in another tenant', () => {
     const tenants = [{ id: 'acme', prefix: 'acme-', first: 0, count: 1 }]
-    expect(groupNameOwner('acme-Team', tenants)).toBe('acme-team')
-    expect(groupNameOwner('ACME-team', tenants)).not.toBe('acme-team')
+    expect(groupNameOwner('acme-Team', { tenants })).toBe('acme-team')
+    expect(groupNameOwner('ACME-team', { tenants })).not.toBe('acme-team')
   })
 })
 

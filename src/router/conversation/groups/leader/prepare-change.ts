@@ -107,7 +107,7 @@ export function* userAccess(term: Term, uid: string): Generator<Wait, UserAccess
  * reserved by the command itself.
  */
 function* nameRefusal(term: Term, name: string, caller: Creator): Steps<ErrorCode | undefined> {
-  const owner = groupNameOwner(name, term.env.table().table!.tenants)
+  const owner = groupNameOwner(name, term.env.table().table!)
   if (owner === name) return undefined
   const changes = [{ key: groupNameKey, version: 0, content: permanentContent({ name }) }]
   const written = yield* ask(term, owner, 'RECORDS_WRITE', {

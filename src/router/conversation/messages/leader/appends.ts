@@ -26,6 +26,7 @@ import type { GroupRequests } from '#conversation/groups/leader/group-requests.t
 import { ArchivedTargets } from '#conversation/retention/leader/archived-targets.ts'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
+import { SessionHome } from '#conversation/retention/state/tenant-bytes.ts'
 import type { Term } from '#conversation/term.ts'
 import {
   checkGroupFields,
@@ -224,7 +225,10 @@ export class Appends {
     const { length } = payload.body
     const { storage, tenantQuota } = this.#term
     const isFull = !isFree && storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, length)
-    const ofTenant = isFull || isRecall ? undefined : tenantQuota.refusal(route.slot, length)
+    const ofTenant =
+      isFull || isRecall || !tenantQuota.isUsed
+        ? undefined
+        : tenantQuota.refusal(new SessionHome({ slot: route.slot, session }), length)
     const { editWindowMs } = this.#term.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#term, route.members)
     const permissions = {

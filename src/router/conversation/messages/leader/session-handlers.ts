@@ -22,6 +22,7 @@ import type { InboxCache } from '#conversation/inbox/leader/inbox-cache.ts'
 import type { OrderBuilder } from '#conversation/inbox/leader/order-builder.ts'
 import type { OrderCache } from '#conversation/inbox/leader/order-cache.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
+import { SessionHome } from '#conversation/retention/state/tenant-bytes.ts'
 import { DeviceSync, type SyncPorts } from '#conversation/sync/leader/device-sync.ts'
 import { MessagePages } from '#conversation/sync/leader/message-pages.ts'
 import { routeEpochCheck } from '#kernel/leader/channels/old-routes.ts'
@@ -200,7 +201,8 @@ function importMessages(term: Ports, { slot, slotEpoch, payload }: Packet<'IMPOR
   const route = routes.route(session)
   const refusal = blocksAtHome(term, route, { session, uid: '' }).includes(true)
     ? 'USER_BLOCKED'
-    : (admission.room() ?? tenantQuota.refusal(route.slot, workOfValue(payload, 0)))
+    : (admission.room() ??
+      tenantQuota.refusal(new SessionHome({ slot: route.slot, session }), workOfValue(payload, 0)))
   if (refusal !== undefined) throw new RingsetError(refusal)
   const routing = groups.routing({ slot, slotEpoch, session })
   const command = { slot, slotEpoch, ...routing, ...payload }

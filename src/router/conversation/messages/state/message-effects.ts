@@ -52,7 +52,7 @@ export function messageEffects(state: RouterState): MessageEffects {
     },
 
     published(entry, row, message) {
-      if (state.storedBytes.countsAny(entry.rows)) state.storedBytes.add(entry, row.slot, message)
+      if (state.storedBytes.countsAny(entry.rows)) state.storedBytes.add(entry, row, message)
       if (message.header?.kind !== messageKinds.expiry) scheduleNewest(state, entry, row)
       else deleteExpired(state, entry, row, expiryIn(message)!)
     },
@@ -124,7 +124,7 @@ function freeRecalled(
   const { edits } = state.amendments.ofMessage(entry.rows, row, target)
   for (const msgid of new Set([target, ...late, ...edits.map(edit => edit.msgid)])) {
     const message = readMessage(entry.rows, row, msgid)
-    if (message !== undefined) state.storedBytes.free(entry, row.slot, message, message.body.length)
+    if (message !== undefined) state.storedBytes.free(entry, row, message, message.body.length)
   }
 }
 

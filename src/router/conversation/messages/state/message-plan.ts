@@ -3,6 +3,8 @@ import { isAmendment, messageKinds } from '@ringset/protocol/packets'
 import { slotOfKey } from '@ringset/routing-table'
 import { shardOf } from '#conversation/groups/state/groups.ts'
 import { isLimited } from '#conversation/retention/state/retention.ts'
+import { inheritedPolicyOf } from '#conversation/retention/state/schedule.ts'
+import { SessionHome } from '#conversation/retention/state/tenant-bytes.ts'
 import { readLogged } from '#conversation/revocations/state/logged-text.ts'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { PlannedMessage, Planning } from '#kernel/state/commands/command.ts'
@@ -54,12 +56,13 @@ function planRetention(
 ): void {
   const { retention, storedBytes, tenantBytes } = state
   const policy = attempt(() => retention.ofSlot(rows, message.slot))
-  if (policy !== undefined && (policy.hasOwnPolicies || isLimited(policy))) {
+  const inherited = attempt(() => inheritedPolicyOf(state, rows, message))
+  if (policy && inherited && (policy.hasOwnPolicies || isLimited(inherited))) {
     attempt(() => retention.ofSession(rows, message))
     if (policy.hasOwnPolicies) attempt(() => retention.timers.of(rows, message))
-    if (policy.maxCount > 0) attempt(() => retention.base(rows, message))
+    if (inherited.maxCount > 0) attempt(() => retention.base(rows, message))
   }
-  attempt(() => tenantBytes.isCounting(rows) && tenantBytes.of(rows, message.slot))
+  attempt(() => tenantBytes.isCounting(rows) && tenantBytes.plan(rows, new SessionHome(message)))
   if (!attempt(() => storedBytes.isCounting(rows))) return
   const from = message.from()
   attempt(() => storedBytes.of(rows, slotOfKey(from, space), from))

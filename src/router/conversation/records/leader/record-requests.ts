@@ -137,8 +137,7 @@ export class RecordRequests {
 
   /** Only new records count, so a retry passes. A new file is charged at its declared size. */
   #tenantRefusal(write: Write['payload'] & { readonly slot: number }): QuotaRefusal | undefined {
-    const { limits } = this.#term
-    if (!limits.retention.quotas?.length) return undefined
+    if (!this.#tenantQuota.isUsed) return undefined
     const stored = (key: string) => this.#term.machine.records.get(this.#term.rows, write, key)
     const added = write.changes.filter(
       ({ key, content }) => content && atQuotaOf(key) && !stored(key)
@@ -149,7 +148,11 @@ export class RecordRequests {
     const fileBytes = usage ? Number(usage.value) - Number(stored(usageKey)?.value ?? 0) : 0
     const sizeBytes = workOfValue(write.changes) + Math.max(fileBytes, 0)
     const isRefused = added.some(({ key }) => atQuotaOf(key) === 'refused')
-    return this.#tenantQuota.refusal(write.slot, sizeBytes, isRefused ? 'refused' : 'rationed')
+    return this.#tenantQuota.refusal(
+      { slot: write.slot, name: write.owner },
+      sizeBytes,
+      isRefused ? 'refused' : 'rationed'
+    )
   }
 
   /**

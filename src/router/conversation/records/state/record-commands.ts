@@ -116,5 +116,7 @@ function followFileUsage(state: RouterState, entry: AppliedEntry, write: Write):
   const usage = state.records.get(entry.rows, write, fileUsageKey)
   const partition = partitionOf(write.owner, entry.space)
   const value = usage && encodeValue({ partition, sizeBytes: Number(usage.value.toString()) })
+  const home = { slot: write.slot, name: write.owner }
+  state.tenantBytes.setFileBytes(entry.rows, home, Number(usage?.value.toString() ?? 0))
   state.records.put(entry, write, countedFilesKey, value && { value, dueAtMs: 0, isTask: false })
 }

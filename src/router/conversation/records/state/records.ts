@@ -10,6 +10,7 @@ import { keyIn, revocationRecords } from '@ringset/protocol/records'
 import type { Rows } from '@ringset/raft'
 import { decodeRow, decodeStored, encodeRow, storedRow } from '@ringset/raft'
 import type { TenantBytes } from '#conversation/retention/state/tenant-bytes.ts'
+import type { Tenants } from '#conversation/tenants/state/tenants.ts'
 import { Deactivated } from '#conversation/users/state/deactivated.ts'
 import { groupPrefix, slotRowKey, slotRowName, sortable } from '#kernel/state/rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
@@ -75,6 +76,8 @@ export interface RecordListener {
   recordDue?(dueAtMs: number): void
   /** Called when a command writes or deletes a record. */
   recordChanged?(at: RecordOwner, key: string, exists: boolean): void
+  /** Called when a tenant has got a retention policy, for which its sessions are not scheduled. */
+  tenantUnscheduled?(): void
 }
 
 export interface Write extends RecordOwner {
@@ -94,7 +97,7 @@ export class Records {
   readonly fileBytes: FileBytes
   readonly #counts: RecordCounts
   readonly #writes: SlotTable<WritesRow>
-  readonly #state: { readonly listener: RecordListener }
+  readonly #state: { readonly listener: RecordListener; readonly tenants: Tenants }
 
   readonly #keys: StoredKeys
   readonly #tenantBytes: TenantBytes
@@ -103,7 +106,7 @@ export class Records {
     catalog: RowCatalog,
     keys: StoredKeys,
     tenantBytes: TenantBytes,
-    state: { readonly listener: RecordListener }
+    state: { readonly listener: RecordListener; readonly tenants: Tenants }
   ) {
     this.#tenantBytes = tenantBytes
     this.#keys = keys
@@ -183,6 +186,7 @@ export class Records {
       if (isCounted) this.#counts.add(rows, write, change.key, 1)
       this.#replace(rows, write, change, id)
       this.deactivated.onWrite(rows, change)
+      if (this.#state.tenants.onWrite(rows, change)) this.#state.listener.tenantUnscheduled?.()
     }
     recent.writes = [...recent.writes, { id, atMs: wallMs }]
       .filter(({ atMs }) => atMs > wallMs - recentWrites.ageMs)
@@ -210,7 +214,11 @@ export class Records {
     // Revocation log records do not count, so that deleting data brings a tenant below its quota.
     if (this.#tenantBytes.isCounting(rows) && !key.startsWith(keyIn(revocationRecords.log))) {
       const sizeOf = (stored?: Buffer) => (stored === undefined ? 0 : rowKey.length + stored.length)
-      this.#tenantBytes.change(rows, at.slot, sizeOf(row) - sizeOf(rows.get(rowKey)))
+      this.#tenantBytes.change(
+        rows,
+        { slot: at.slot, name: at.owner },
+        sizeOf(row) - sizeOf(rows.get(rowKey))
+      )
     }
     if (row === undefined && rows.get(rowKey)) this.#counts.add(rows, at, key, -1)
     if (row === undefined) rows.delete(rowKey)

@@ -3,7 +3,7 @@ import { type Expiry, type Message, messageKinds } from '@ringset/protocol/packe
 import type { Host } from '#conversation/host.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '#kernel/state/sessions/timelines.ts'
-import { keptFrom, retryMs } from '../state/schedule.ts'
+import { inheritedPolicyOf, keptFrom, retryMs } from '../state/schedule.ts'
 import { expiryStep, hasExpired, spentMessages } from '../state/timer-steps.ts'
 
 const pauseMaxMs = 600_000
@@ -85,7 +85,7 @@ export function planExpiry(host: Host, row: SessionRow, wallMs: number): ExpiryP
   // message bodies.
   const exportedMs = exportedBeforeMs(host, row)
   const beforeMs = Math.min(archivedMs, exportedMs)
-  const policy = machine.retention.ofSlot(rows, row.slot)
+  const policy = inheritedPolicyOf(machine, rows, row)
   const { expired, sizeBytes } = leadingRun(host, row, keptFrom(machine, rows, row), message => {
     // The notice of an earlier expiry can be deleted at any age, because the notice of this step
     // supersedes it.

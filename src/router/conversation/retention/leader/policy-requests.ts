@@ -6,6 +6,7 @@ import { sessionRowOf } from '#conversation/messages/leader/user-views.ts'
 import { rulesOf } from '#conversation/messages/state/session-rules.ts'
 import type { RouterLimits } from '#kernel/limits.ts'
 import { isLimited } from '../state/retention.ts'
+import { inheritedPolicyOf } from '../state/schedule.ts'
 import { inheritedPolicy } from './slot-policies.ts'
 
 /** Validates a RETENTION request. Throws if it is invalid. */
@@ -47,6 +48,6 @@ export function retentionOf(
   const refusal = rulesOf(session).memberRefusal(at, uid)
   if (refusal !== undefined && refusal !== 'GROUP_DISSOLVED') return refusal
   const { version } = machine.retention.ofSession(rows, row)
-  const inherited = inheritedPolicy(host, limits, row.slot)
+  const inherited = inheritedPolicyOf(machine, rows, row, inheritedPolicy(host, limits, row.slot))
   return { version, policy: machine.retention.ownPolicy(rows, row), inherited }
 }

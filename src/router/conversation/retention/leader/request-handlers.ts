@@ -7,6 +7,7 @@ import type { Term } from '#conversation/term.ts'
 import { atHome, atUser } from '#kernel/leader/requests/admit.ts'
 import type { HandlerTable, Verdict } from '#kernel/leader/requests/handler.ts'
 import { retentionCommands } from '../state/retention-commands.ts'
+import { SessionHome } from '../state/tenant-bytes.ts'
 import { extentOf } from './archived-history.ts'
 import { checkRetention, needsQuota, retentionOf } from './policy-requests.ts'
 import { type StorageQuota, storageOf } from './storage-quota.ts'
@@ -70,7 +71,7 @@ function setPolicy(
   }
   if (isUser && needsQuota(term, payload, policy)) {
     if (storage.isExceeded(uid, 0)) throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
-    const refusal = tenantQuota.refusal(slot, 0, 'rationed')
+    const refusal = tenantQuota.refusal(new SessionHome({ slot, session }), 0, 'rationed')
     if (refusal !== undefined) throw new RingsetError(refusal)
   }
   const { targetSets } = groups.routing({ slot, slotEpoch, session })

@@ -72,7 +72,8 @@ export class SlotPolicies implements Task {
     // The grace period also applies with an archive, because archived messages are not delivered to
     // devices that were offline.
     const waits = this.grace.leftMs > 0
-    const wanted = JSON.stringify([epoch, retention, quotaBytes, waits])
+    const { hasRetention } = machine.tenants.tenancy(rows)
+    const wanted = JSON.stringify([epoch, retention, quotaBytes, waits, hasRetention])
     if (wanted === this.#settled) return
     const held = new Set<string>()
     const changed: ({ slot: number } & RetentionPolicy)[] = []
@@ -97,7 +98,8 @@ export class SlotPolicies implements Task {
       const differs = row.maxAgeMs !== policy.maxAgeMs || row.maxCount !== policy.maxCount
       const isScheduled = row.scheduledIn === machine.ownership.slotEpoch(rows, slot) + 1
       if (differs && row.tableEpoch <= epoch) changed.push({ slot, ...policy })
-      else if (!isScheduled && (isLimited(row) || row.hasOwnPolicies)) unscheduled.push(slot)
+      else if (!isScheduled && (isLimited(row) || row.hasOwnPolicies || hasRetention))
+        unscheduled.push(slot)
     }
     this.grace.hold([...held])
     const countsBytes = quotaBytes > 0 && !machine.storedBytes.isCounting(rows)

@@ -4,17 +4,30 @@ import { Limiter } from '@ringset/limits'
 import { type EndpointId, isFrom, isRouterOf } from '@ringset/protocol'
 import type { Packet } from '@ringset/protocol/packets'
 import type { AtQuota } from '@ringset/protocol/records'
-import { type Tenant, tenantOfSlot } from '@ringset/routing-table'
+import {
+  findTenant,
+  hasTenants,
+  type RoutingTable,
+  rangeOf,
+  runsWithin,
+  slotsOfRange,
+  type TenantName,
+  tenantOf
+} from '@ringset/routing-table'
 import { hasSlot } from '@ringset/routing-table/access'
 import type { Host } from '#conversation/host.ts'
 import type { Term } from '#conversation/term.ts'
 import { propose } from '#kernel/leader/steps.ts'
 import { idle, type Steps, type Task } from '#kernel/leader/tasks.ts'
+import { lowerLimit } from '../state/retention.ts'
 import { retentionCommands } from '../state/retention-commands.ts'
 import { storedOverheadBytes } from '../state/stored-bytes.ts'
+import type { Home } from '../state/tenant-bytes.ts'
 
 /** While a tenant writes, its usage is recomputed at this interval. */
 const refreshMs = 1_000
+/** The estimate of a tenant that has not written for this long is dropped. */
+const idleMs = 60_000
 /** The allowance per set for administrative writes by a tenant that has reached its quota. */
 const rationBytesPerHour = 1024 * 1024
 const newRations = ({ env }: Host) => new Limiter('tenantStorage', env, rationBytesPerHour)
@@ -42,7 +55,7 @@ interface Peer {
 
 /** What this leader knows about the usage of one tenant. */
 interface Estimate {
-  tenant: Tenant
+  readonly tenant: TenantName
   /** The usage in this set at the last count. */
   countedBytes: number
   /** The sum of all writes that this leader has accepted. */
@@ -56,7 +69,7 @@ interface Estimate {
 }
 
 /**
- * Applies `retention.quotas`. A tenant's data is spread over the sets, each of which counts its
+ * Applies the quotas of tenants. A tenant's data is spread over the sets, each of which counts its
  * part in `TenantBytes`. The leaders exchange their usage in the background: once a second while
  * the tenant writes, and more often as the free quota shrinks. A leader accepts only a share of the
  * free quota until the others have confirmed its report, so that sets cannot spend the same bytes.
@@ -78,31 +91,51 @@ export class TenantQuota implements Task {
   *run(): Steps {
     const { env, limits, machine, rows } = this.#term
     for (; ; yield idle(undefined, refreshMs)) {
-      const { tenants } = env.table().table!
+      const table = env.table().table!
+      this.#forgetIdle()
       // Begin the exchange now, so that the first write of a term need not wait for it.
       for (const quota of limits.retention.quotas ?? []) {
-        const tenant = tenants.find(({ id }) => id === quota.tenant)
+        const tenant = findTenant(table, quota.tenant)
         if (tenant && !this.#estimates.has(tenant.prefix)) this.#estimateOf(tenant)
       }
-      if (tenants.length > 0 && !machine.tenantBytes.isCounting(rows))
+      if (hasTenants(table) && !machine.tenantBytes.isCounting(rows))
         yield* propose(this.#term, retentionCommands.countTenantBytes, {})
     }
   }
 
+  /** Keeps state only for the tenants that write, and for those of the settings. */
+  #forgetIdle(): void {
+    const { env, limits } = this.#term
+    const kept = new Set(limits.retention.quotas?.map(({ tenant }) => tenant))
+    for (const [prefix, { tenant, refreshedAtMs }] of this.#estimates)
+      if (env.nowMs() - refreshedAtMs > idleMs && !kept.has(tenant.id))
+        this.#estimates.delete(prefix)
+  }
+
+  /** False if no tenant has a quota. */
+  get isUsed(): boolean {
+    const { limits, machine, rows } = this.#term
+    return Boolean(limits.retention.quotas?.length) || machine.tenants.tenancy(rows).hasRules
+  }
+
   /** Checks a write against the tenant's quota, and charges it unless it is refused. */
-  refusal(slot: number, bodyBytes: number, atQuota: AtQuota = 'refused'): QuotaRefusal | undefined {
-    const { quotas } = this.#term.limits.retention
-    if (quotas === undefined || quotas.length === 0) return undefined
-    const { env, machine, rows } = this.#term
+  refusal(home: Home, bodyBytes: number, atQuota: AtQuota = 'refused'): QuotaRefusal | undefined {
+    if (!this.isUsed) return undefined
+    const { env, limits, machine, rows } = this.#term
+    const { slot, name } = home
     const table = env.table().table!
     // Quotas must not block a restore's revocation replay, because all tenants are waiting for it.
     if (table.closure !== undefined && hasSlot(table, table.closure.slots, slot)) return undefined
-    const tenant = tenantOfSlot(table, slot)
-    const quota = quotas.find(one => one.tenant === tenant?.id)
-    if (!tenant || !quota || !machine.tenantBytes.isCounting(rows)) return undefined
+    const tenant = tenantOf(name, table)
+    if (!tenant || !machine.tenantBytes.isCounting(rows)) return undefined
+    const quotaBytes = lowerLimit(
+      machine.tenants.rulesOf(rows, name).quotaBytes,
+      limits.retention.quotas?.find(one => one.tenant === tenant.id)?.storedBytes ?? 0
+    )
+    if (quotaBytes === 0) return undefined
     const estimate = this.#estimateOf(tenant)
     const writtenBytes = bodyBytes + storedOverheadBytes
-    let roomBytes = quota.storedBytes
+    let roomBytes = quotaBytes
     for (const { usedBytes } of estimate.peers.values()) roomBytes -= usedBytes
     // An accepted write may have stored nothing, as a duplicate does, so count before refusing.
     if (estimate.writes.size > 0 && usageOf(estimate) + writtenBytes > roomBytes)
@@ -120,7 +153,8 @@ export class TenantQuota implements Task {
     const { admission, proposer, replies } = this.#term
     if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     const { prefix, usedBytes: reportedBytes } = request.payload
-    const tenant = this.#term.env.table().table?.tenants.find(one => one.prefix === prefix)
+    const found = tenantOf(prefix, this.#term.env.table().table)
+    const tenant = found?.prefix === prefix ? found : undefined
     const refusal = admission.leadership() ?? (tenant ? undefined : 'ROUTER_BEHIND')
     if (refusal !== undefined) {
       proposer.refuse(from, request, refusal)
@@ -131,6 +165,11 @@ export class TenantQuota implements Task {
       if (reportedBytes !== undefined && isRouterOf(from, setId)) heard(peer, reportedBytes)
     const usedBytes = estimate ? this.#count(estimate) : this.#ownBytes(tenant!)
     replies.ok(from, request, 'TENANT_STORAGE_OK', { usedBytes })
+  }
+
+  /** The usage in this set of the tenant with this prefix. */
+  usedBytes(prefix: string): number {
+    return this.#ownBytes({ prefix })
   }
 
   /** Charges a write, unless pending writes or the other sets may need the free bytes. */
@@ -155,14 +194,13 @@ export class TenantQuota implements Task {
     return mustWait ? 'ROUTER_BEHIND' : undefined
   }
 
-  #estimateOf(tenant: Tenant): Estimate {
+  #estimateOf(tenant: TenantName): Estimate {
     const { env, setId } = this.#term
     const estimate = getOrInsert(this.#estimates, tenant.prefix, () => newEstimate(tenant))
     if (env.nowMs() - estimate.refreshedAtMs < refreshMs) return estimate
     estimate.refreshedAtMs = env.nowMs()
-    estimate.tenant = tenant
     this.#count(estimate)
-    const others = new Set(slotsOf(tenant).flatMap(slot => env.table().owner(slot)?.setId ?? []))
+    const others = setsOfTenant(env.table().table!, tenant)
     others.delete(setId)
     for (const id of estimate.peers.keys()) if (!others.has(id)) estimate.peers.delete(id)
     for (const id of others) this.#ask(estimate, id, getOrInsert(estimate.peers, id, newPeer))
@@ -195,18 +233,23 @@ export class TenantQuota implements Task {
     return usageOf(estimate)
   }
 
-  #ownBytes(tenant: Tenant): number {
-    const { machine, rows } = this.#term
-    const fileBytes = machine.records.fileBytes.of(rows, tenant.prefix)
-    return slotsOf(tenant).reduce(
+  #ownBytes({ prefix }: Pick<TenantName, 'prefix'>): number {
+    const { env, machine, rows } = this.#term
+    if (machine.tenants.separatedPrefixOf(rows, prefix) !== '')
+      return machine.tenantBytes.ofSeparated(rows, prefix)
+    const range = rangeOf(prefix, env.table().table!.tenants)
+    return (range ? slotsOfRange(range) : []).reduce(
       (sum, slot) => sum + machine.tenantBytes.of(rows, slot),
-      fileBytes
+      machine.records.fileBytes.of(rows, prefix)
     )
   }
 }
 
-const slotsOf = ({ first, count }: Tenant): number[] =>
-  Array.from({ length: count }, (_, i) => first + i)
+/** The sets that own the slots in which a tenant can have data. */
+function setsOfTenant({ runs, slotCount, tenants }: RoutingTable, { prefix }: TenantName) {
+  const { first, count } = rangeOf(prefix, tenants) ?? { first: 0, count: slotCount }
+  return new Set(runsWithin(runs, first, first + count).map(({ setId }) => setId))
+}
 
 /** The usage in this set, with the writes that may not be applied yet. */
 const usageOf = ({ countedBytes, acceptedBytes, settledBytes }: Estimate): number =>
@@ -224,7 +267,7 @@ const newPeer = (): Peer => ({
   silentSinceMs: undefined
 })
 
-const newEstimate = (tenant: Tenant): Estimate => ({
+const newEstimate = (tenant: TenantName): Estimate => ({
   tenant,
   countedBytes: 0,
   acceptedBytes: 0,

@@ -92,7 +92,7 @@ export function deleteExpired(
     const message = decodeMessage(found.row)
     countMessage({ session, state: base.state }, message)
     if (group !== undefined) applyToGroup(group, message, space)
-    state.storedBytes.free(entry, slot, message)
+    state.storedBytes.free(entry, row, message)
     state.amendments.expire(rows, row, msgid)
     state.amendments.late.remove(rows, row, message)
     state.groups.threads.remove(rows, row, message)

@@ -52,7 +52,7 @@ export function applyDisappearance(
     if (stored === undefined || stub === undefined) return
     const sizeBytes = isContent(stored) ? undefined : stored.body.length
     // Free only the bytes that were counted. A slot move stores messages before it counts them.
-    if (stored.msgid <= row.latest) storedBytes.free(entry, row.slot, stored, sizeBytes)
+    if (stored.msgid <= row.latest) storedBytes.free(entry, row, stored, sizeBytes)
     replaceMessage(rows, row, stub)
   }
   let runs = retention.timers.stubs(rows, row)

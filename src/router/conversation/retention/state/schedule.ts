@@ -1,10 +1,16 @@
+import { routingKeyOf } from '@ringset/protocol'
 import { decodeMessage } from '@ringset/protocol/content'
 import { messageKinds, type RetentionPolicy } from '@ringset/protocol/packets'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'
 import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
-import { firstMessage, kindOf, messagesOf } from '#kernel/state/sessions/timelines.ts'
+import {
+  firstMessage,
+  kindOf,
+  messagesOf,
+  type SessionRef
+} from '#kernel/state/sessions/timelines.ts'
 import { isLimited, lowerLimit } from './retention.ts'
 import type { Timer } from './timers.ts'
 
@@ -25,6 +31,24 @@ export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): 
   if (!state.journalView.hasArchive(rows)) return row.latest + 1
   const kept = preview >= row.first ? preview : row.latest + 1
   return Math.min(kept, state.retention.runningTimers(rows, row)[0]?.next ?? kept)
+}
+
+/**
+ * The policy that a session inherits: the stricter limits of its slot and of its tenant.
+ * @param ofSlot replaces the policy that the slot has stored.
+ */
+export function inheritedPolicyOf(
+  { retention, tenants }: RouterState,
+  rows: RowReader,
+  { slot, session }: SessionRef,
+  ofSlot: RetentionPolicy = retention.ofSlot(rows, slot)
+): RetentionPolicy {
+  if (!tenants.tenancy(rows).hasRetention) return ofSlot
+  const { maxAgeMs, maxCount } = tenants.rulesOf(rows, routingKeyOf(session) ?? '')
+  return {
+    maxAgeMs: lowerLimit(maxAgeMs, ofSlot.maxAgeMs),
+    maxCount: lowerLimit(maxCount, ofSlot.maxCount)
+  }
 }
 
 /** Returns a session's due time, given the time of its oldest message. 0 means never. */
@@ -50,7 +74,7 @@ function setDue(state: RouterState, { rows }: AppliedEntry, row: SessionRow, due
 /** Updates the schedule for a new message of a session. */
 export function scheduleNewest(state: RouterState, entry: AppliedEntry, row: SessionRow): void {
   const { rows, wallMs } = entry
-  const policy = state.retention.ofSlot(rows, row.slot)
+  const policy = inheritedPolicyOf(state, rows, row)
   const timers = state.retention.runningTimers(rows, row)
   if (!isLimited(policy) && timers.length === 0) return
   if (state.ownership.state(rows, row.slot) !== 'owned') return
@@ -83,7 +107,7 @@ export function reschedule(
     setDue(state, entry, row, dueMs && Math.max(dueMs, notBeforeMs))
     return
   }
-  const policy = state.retention.ofSlot(rows, row.slot)
+  const policy = inheritedPolicyOf(state, rows, row)
   const latest = isLimited(policy) ? keptFrom(state, rows, row) - 1 : 0
   let oldest = firstMessage(rows, slot, session, row.first || 1, latest)
   // The newest message is never deleted, and is an `expiry` once all other messages have expired.

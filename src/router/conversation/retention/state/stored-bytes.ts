@@ -6,7 +6,8 @@ import type { Ownership } from '#kernel/state/ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'
 import { type RowReader, SetWideTable, SlotTable } from '#kernel/state/rows/row-table.ts'
-import type { TenantBytes } from './tenant-bytes.ts'
+import type { SessionRef } from '#kernel/state/sessions/timelines.ts'
+import { SessionHome, type TenantBytes } from './tenant-bytes.ts'
 
 /** The storage charged per message in addition to its body. */
 export const storedOverheadBytes = 64
@@ -81,11 +82,11 @@ export class StoredBytes {
     return this.#usage.ofSlot(rows, slot, uid).usedBytes
   }
 
-  /** Charges a message to its sender, and to the tenant that owns its home slot. */
-  add(at: Applying, homeSlot: number, message: Message): void {
+  /** Charges a message to its sender, and to the tenant of its session's home. */
+  add(at: Applying, home: SessionRef, message: Message): void {
     if (hasDisappeared(message)) return
     const sizeBytes = message.body.length + storedOverheadBytes
-    this.#tenants.change(at.rows, homeSlot, sizeBytes, storedAtMs(message))
+    this.#tenants.change(at.rows, new SessionHome(home), sizeBytes, storedAtMs(message))
     const row = this.#rowOf(at, message)
     if (row === undefined) return
     row.usedBytes += sizeBytes
@@ -99,12 +100,12 @@ export class StoredBytes {
    */
   free(
     at: Applying,
-    homeSlot: number,
+    home: SessionRef,
     message: Message,
     sizeBytes = message.body.length + storedOverheadBytes
   ): void {
     if (hasDisappeared(message)) return
-    this.#tenants.change(at.rows, homeSlot, -sizeBytes, storedAtMs(message))
+    this.#tenants.change(at.rows, new SessionHome(home), -sizeBytes, storedAtMs(message))
     const row = this.#rowOf(at, message)
     if (row === undefined || row.sinceMs === 0 || storedAtMs(message) < row.sinceMs) return
     row.usedBytes = Math.max(row.usedBytes - sizeBytes, 0)

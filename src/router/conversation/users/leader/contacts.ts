@@ -1,6 +1,6 @@
 import { isBotUid, memberIndexOf, p2pSession } from '@ringset/protocol'
 import { groupLimits, type PayloadOf } from '@ringset/protocol/packets'
-import { tenantOf } from '@ringset/routing-table'
+import { sameTenant } from '@ringset/routing-table'
 import { type CredentialRefusal, credentialRefusal } from '@ringset/routing-table/access'
 import { smallGroupMembers } from '#conversation/groups/leader/small-groups.ts'
 import { isSeparated } from '#conversation/messages/leader/access.ts'
@@ -64,8 +64,7 @@ export class Contacts {
 
   #isColleague(other: string, uid: string): boolean {
     if (!this.#term.limits.hasTeamPresence || isBotUid(uid)) return false
-    const tenants = this.#term.env.table().table?.tenants ?? []
-    return tenantOf(other, tenants) === tenantOf(uid, tenants)
+    return sameTenant(this.#term.env.table().table!, other, uid)
   }
 
   #hasWritten(from: string, to: string): boolean {

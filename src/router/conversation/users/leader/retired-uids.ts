@@ -22,10 +22,11 @@ export function isRetired(host: Host, uid: string): boolean {
 }
 
 /**
- * Whether this set has a notice that a user of any set was erased. Not even a back end may then
- * write as that user, because the erasure has already passed.
+ * Whether this set has a notice that a user of any set, or that user's tenant, was erased. Not even
+ * a back end may then write as that user, because the erasure has already passed.
  */
 export function isErased({ env, machine, rows }: Host, uid: string): boolean {
+  if (machine.tenants.rulesOf(rows, uid).isErased) return true
   return machine.lockOuts.stateOf(rows, uid, env.table().table!) === 'erased'
 }
 

@@ -1,72 +1,124 @@
-import { isUid, readSession } from '@ringset/protocol'
-import { namesPage, type PayloadOf, parseRecordKey } from '@ringset/protocol/packets'
+import { escapeUid, isUid, readSession } from '@ringset/protocol'
+import { namesPage, type PayloadOf, parseRecordKey, scopePrefix } from '@ringset/protocol/packets'
 import { directoryRecords, probePrefix } from '@ringset/protocol/records'
 import { exists, groupInfoRows } from '#conversation/groups/state/groups.ts'
+import { roomSettingsRows } from '#conversation/hooks.ts'
 import type { Host } from '#conversation/host.ts'
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import { recordRows, recordSeparator } from '#conversation/records/state/records.ts'
 import { resultOf } from '#kernel/leader/steps.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import { scanAhead } from '#kernel/moves/batches/slot-scan.ts'
-import { type SlotRowName, slotRowKey, slotRowName } from '#kernel/state/rows/row-keys.ts'
+import {
+  rangeOfPrefix,
+  type SlotRowName,
+  slotRowKey,
+  slotRowName
+} from '#kernel/state/rows/row-keys.ts'
 import { userRows } from '#kernel/state/sessions/user-index.ts'
 import { isRetired } from './retired-uids.ts'
 
-const pageBytes = 64 * 1024
+type Request = PayloadOf<'NAMES'>
+type Scanned = NonNullable<PayloadOf<'NAMES_OK'>['scanned']>
 
-/** Serves NAMES incrementally. It scans existing rows, so writes maintain no extra index. */
-export function* slotNames(
-  host: Host,
-  request: PayloadOf<'NAMES'>
-): Generator<Wait, PayloadOf<'NAMES_OK'>> {
+const pageBytes = 64 * 1024
+/** How many later slots one request probes for a prefix, and how many of them concurrently. */
+const probedSlots = 256
+const probesAtOnce = 32
+
+/**
+ * Serves NAMES incrementally. It scans existing rows, so writes maintain no extra index. A slot's
+ * rows are sorted by name, so a tenant's names cost one seek for each slot, whatever else it holds.
+ */
+export function* slotNames(host: Host, request: Request): Generator<Wait, PayloadOf<'NAMES_OK'>> {
   const page = yield* namesOfSlot(host, request)
   if (!request.scansAhead) return page
   const kinds = [groupInfoRows, recordRows.name, userRows]
-  page.scanned = yield* resultOf(done => scanAhead(host, request.slot, kinds, done))
+  page.scanned = request.prefix
+    ? yield* probeAhead(host, request)
+    : yield* resultOf(done => scanAhead(host, request.slot, kinds, done))
   return page
 }
 
-function* namesOfSlot(
-  host: Host,
-  { slot, groups, after }: PayloadOf<'NAMES'>
-): Generator<Wait, PayloadOf<'NAMES_OK'>> {
+/** The row ranges of a slot that a request covers. They ascend, so one cursor serves them all. */
+function rangesOf(slot: number, { groups, of, prefix = '' }: Request) {
+  if (of === 'rooms') return [rangeOfPrefix(slotRowKey(slot, roomSettingsRows, prefix))]
+  if (!groups)
+    return [recordRows.name, userRows].map(kind => rangeOfPrefix(slotRowKey(slot, kind, prefix)))
+  return [rangeOfPrefix(slotRowKey(slot, groupInfoRows, `group/${escapeUid(prefix)}`))]
+}
+
+function* namesOfSlot(host: Host, request: Request): Generator<Wait, PayloadOf<'NAMES_OK'>> {
+  const { slot, groups, of, after } = request
+  const nameIn = (row: SlotRowName): string | undefined => {
+    if (of === 'rooms') return row.id
+    return groups ? listedGroup(host, row) : listedUser(host, row, of === 'owners')
+  }
   const names: string[] = []
-  // The kinds of rows are listed in key order, so that one cursor serves all of them.
-  for (const kind of groups ? [groupInfoRows] : [recordRows.name, userRows]) {
-    const first = slotRowKey(slot, kind, '')
-    // The character `0` sorts directly after `/`, so this key sorts after all keys of the kind.
-    const before = `${first.slice(0, -1)}0`
+  for (const { after: first, before } of rangesOf(slot, request)) {
     if (after >= before) continue
-    const range = { after: after < first ? first : after, before, maxBytes: pageBytes }
+    const range = { after: [after, first].sort()[1]!, before, maxBytes: pageBytes }
     const page = yield* readCharged(host, range)
     for (const [key] of page.rows) {
-      const row = slotRowName(key)
-      const name = groups ? listedGroup(host, row) : listedUser(host, row)
-      if (name !== undefined && names.push(name) === namesPage) return { names, next: key }
+      const name = nameIn(slotRowName(key))
+      if (name === undefined || name === names.at(-1)) continue
+      if (names.push(name) === namesPage) return { names, next: key }
     }
     if (page.more) return { names, next: page.rows.at(-1)![0] }
   }
   return { names, next: '' }
 }
 
+/** Tells which of this set's next slots lack the prefix. Empty if a slot has moved meanwhile. */
+function* probeAhead(host: Host, request: Request): Generator<Wait, Scanned> {
+  const { ownership } = host.machine
+  const { changes } = ownership
+  const { slotCount } = ownership.space(host.rows)
+  const end = request.slot - (request.slot % slotCount) + slotCount
+  const scanned = ownership
+    .slotsIn(host.rows, 'owned')
+    .filter(slot => slot > request.slot && slot < end)
+    .sort((a, b) => a - b)
+    .slice(0, probedSlots)
+    .map(slot => ({ slot, isEmpty: true }))
+  for (let i = 0; i < scanned.length; i += probesAtOnce) {
+    const probes = scanned
+      .slice(i, i + probesAtOnce)
+      .flatMap(one => rangesOf(one.slot, request).map(range => ({ one, range })))
+    let left = probes.length
+    yield* resultOf<void>(done => {
+      for (const { one, range } of probes)
+        host.readRows({ ...range, maxBytes: 1 }, ({ rows, more }) => {
+          if (rows.length > 0 || more) one.isEmpty = false
+          if (--left === 0) done()
+        })
+    })
+  }
+  return ownership.changes === changes ? scanned : []
+}
+
 function listedGroup({ machine, rows }: Host, { slot, id }: SlotRowName): string | undefined {
-  // Skip ids that are not sessions. The base of a group with expired messages also has a row of
-  // this kind.
   const name = readSession(id)?.routingKey
   return name !== undefined && exists(machine.groups.infos.peek(rows, slot, id)) ? name : undefined
 }
 
 /**
- * Returns the uid to list for a row. Profiles count only for users without conversations, so that
+ * Returns the uid to list for a row. Records count only for users without conversations, so that
  * each user is listed once.
+ * @param isOwner whether to list retired users, and those with any record instead of a profile.
  */
-function listedUser(host: Host, { slot, kind, id }: SlotRowName): string | undefined {
+function listedUser(
+  host: Host,
+  { slot, kind, id }: SlotRowName,
+  isOwner: boolean
+): string | undefined {
   const { rows } = host
   const [uid = '', key = ''] = id.split(recordSeparator)
   if (kind === recordRows.name) {
-    if (parseRecordKey(key).collection !== directoryRecords.profile.name) return undefined
+    const isProfile = parseRecordKey(key).collection === directoryRecords.profile.name
+    if (!isProfile && !(isOwner && key.startsWith(scopePrefix('user')))) return undefined
     if (rows.get(slotRowKey(slot, userRows, uid)) !== undefined) return undefined
   }
   if (!isUid(uid) || uid.startsWith(probePrefix)) return undefined
-  return isRetired(host, uid) ? undefined : uid
+  return !isOwner && isRetired(host, uid) ? undefined : uid
 }

@@ -101,6 +101,7 @@ function register(term: Ports, request: Packet<'REGISTER'>): WriteCommand | Erro
   const { slot, slotEpoch, payload } = request
   // This is a late request from a gateway in the slot's previous set.
   if (isGatewayOfOtherSet(term, payload.route.transferId)) return 'MOVED'
+  if (term.machine.tenants.rulesOf(term.rows, payload.uid).isErased) return 'BANNED'
   return writer => {
     const devicesMax = term.limits.devices[payload.route.class]
     const { accountId, ...fields } = { slot, slotEpoch, ...payload, devicesMax }
@@ -165,10 +166,12 @@ function lookUp(term: Ports, uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {
     const slot = slotOf(term, uid)
     const routes = machine.presence.routes(rows, slot, uid)
     const access = machine.access.of(rows, slot, uid, env.wallMs())
+    const tenant = machine.tenants.rulesOf(rows, uid)
     return {
       uid,
       routes: routes.map(({ signInId: _, ...route }) => route),
-      bannedSinceMs: access.bannedSinceMs,
+      // A tenant's erasure also covers the uids that were never used.
+      bannedSinceMs: access.bannedSinceMs || (tenant.isErased ? tenant.version : 0),
       notBeforeMs: access.notBeforeMs,
       changes: machine.access.changes(rows, slot, uid),
       guest: access.guest,

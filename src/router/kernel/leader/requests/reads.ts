@@ -2,7 +2,7 @@ import { assert, type ErrorCode } from '@ringset/base'
 import { atOnce, FairQueue } from '@ringset/base/collections'
 import { type EndpointId, isFrom } from '@ringset/protocol'
 import { answerTo, type Packet, prices } from '@ringset/protocol/packets'
-import { tenantOfSlot } from '@ringset/routing-table'
+import { tenantOf, tenantOfSlot } from '@ringset/routing-table'
 import type { RouterLimits } from '#kernel/limits.ts'
 import type { Admission } from '../admission.ts'
 import type { KernelHost } from '../host.ts'
@@ -200,8 +200,9 @@ export class Reads {
     const { payload } = read.request
     // A tenant's unfinished reads share one fair-queue key. Otherwise a tenant could delay every
     // other read by one slice for each of its users.
-    const tenant = read.rest && tenantOfSlot(this.#host.env.table().table!, read.request.slot)
     const caller = 'uid' in payload ? payload.uid : read.from
+    const { table } = this.#host.env.table()
+    const tenant = read.rest && (tenantOfSlot(table!, read.request.slot) ?? tenantOf(caller, table))
     this.#due.add(tenant ? `\n${tenant.id}` : caller, read, 1)
     this.hasWork = true
   }

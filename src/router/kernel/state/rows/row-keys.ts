@@ -47,3 +47,14 @@ export function sortable(value: number): string {
 
 /** The inverse of `sortable`. */
 export const numberOf = (text: string): number => Number(text.slice(1))
+
+/**
+ * A range with all keys that begin with `prefix`, whose last character must not be the first or
+ * last code point. A range excludes its bounds, and a key may equal the prefix.
+ */
+export function rangeOfPrefix(prefix: string): { after: string; before: string } {
+  const last = [...prefix].at(-1)!
+  const withLast = (step: number): string =>
+    prefix.slice(0, -last.length) + String.fromCodePoint(last.codePointAt(0)! + step)
+  return { after: `${withLast(-1)}\u{10ffff}`, before: withLast(1) }
+}

@@ -147,7 +147,9 @@ export class RoomHome {
     const isUser = !isBackEnd(from)
     const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
     if (refusal !== undefined) return refusal
-    const ofTenant = settings.keep > 0 && this.#tenantQuota.refusal(request.slot, body.length)
+    const ofTenant =
+      settings.keep > 0 &&
+      this.#tenantQuota.refusal({ slot: request.slot, name: room }, body.length)
     if (ofTenant) return ofTenant
     const rate = this.#rates.of(`${isUser ? 'users' : 'back ends'} in ${room}`)
     // A large message may overdraw the bucket, or small messages would always starve it.
@@ -163,7 +165,9 @@ export class RoomHome {
     const { slot, slotEpoch, payload } = request
     for (const uid of payload.ban) checkUid(uid)
     const mayGrow = payload.ban.length > 0 || payload.keep || payload.readOnly
-    const refusal = mayGrow && this.#tenantQuota.refusal(slot, workOfValue(payload, 0), 'rationed')
+    const refusal =
+      mayGrow &&
+      this.#tenantQuota.refusal({ slot, name: payload.room }, workOfValue(payload, 0), 'rationed')
     if (refusal) throw new RingsetError(refusal)
     const command = { slot, slotEpoch, ...payload }
     const write = (writer: ByteWriter): void => roomCommands.roomChange.write(writer, command)

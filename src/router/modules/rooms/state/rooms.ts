@@ -7,8 +7,9 @@ import {
   roomMessage,
   roomSettings
 } from '@ringset/protocol/packets'
+import { roomSettingsRows } from '#conversation/hooks.ts'
 import { storedOverheadBytes } from '#conversation/retention/state/stored-bytes.ts'
-import type { TenantBytes } from '#conversation/retention/state/tenant-bytes.ts'
+import type { Home, TenantBytes } from '#conversation/retention/state/tenant-bytes.ts'
 import type { RouterState } from '#conversation/router-state.ts'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { rowOwners } from '#kernel/state/rows/row-owners.ts'
@@ -111,7 +112,7 @@ export class Rooms {
     })
     this.#settings = new SlotTable<SettingsRow>(catalog, {
       ...common,
-      name: 'room-settings',
+      name: roomSettingsRows,
       holds: 'content',
       grantsAccess: true,
       of: rowOwners.name,
@@ -195,7 +196,7 @@ export class Rooms {
     const beforeBytes = sizeOfSettings(row.settings)
     row.settings = keep > 0 || readOnly || banned.length > 0 ? settings : defaultSettings
     this.#settings.touch(row)
-    this.#tenantBytes.change(rows, slot, sizeOfSettings(row.settings) - beforeBytes)
+    this.#tenantBytes.change(rows, { slot, name: room }, sizeOfSettings(row.settings) - beforeBytes)
     this.#trim(rows, slot, room, keep)
     return row.settings
   }
@@ -210,7 +211,7 @@ export class Rooms {
     // The body is copied, because it is a view that would keep the whole log entry in memory.
     row.message = { ...message, body: Buffer.from(message.body) }
     this.#messages.touch(row)
-    this.#count(rows, slot, message, 1)
+    this.#count(rows, { slot, name: room }, message, 1)
   }
 
   /** How often a room of the slot has kept its first message, since this process started. */
@@ -250,7 +251,7 @@ export class Rooms {
     const range = this.#ranges.ofSlot(rows, slot, room)
     while (range.end - range.first > countMax) {
       const row = this.#messageRow(rows, slot, room, range.first++)
-      if (row.message !== undefined) this.#count(rows, slot, row.message, -1)
+      if (row.message !== undefined) this.#count(rows, { slot, name: room }, row.message, -1)
       row.message = undefined
       this.#messages.touch(row)
     }
@@ -259,8 +260,8 @@ export class Rooms {
     return range
   }
 
-  #count(rows: RowReader, slot: number, { body, atMs }: RoomMessage, sign: 1 | -1): void {
-    this.#tenantBytes.change(rows, slot, sign * (body.length + storedOverheadBytes), atMs)
+  #count(rows: RowReader, home: Home, { body, atMs }: RoomMessage, sign: 1 | -1): void {
+    this.#tenantBytes.change(rows, home, sign * (body.length + storedOverheadBytes), atMs)
   }
 
   #messageRow(rows: RowReader, slot: number, room: string, number: number): MessageRow {

@@ -1,5 +1,12 @@
-import { countedDays, dayOf, partitionOf, UserSketch } from '@ringset/protocol/features'
+import {
+  countedDays,
+  dayOf,
+  partitionOf,
+  tenantPartition,
+  UserSketch
+} from '@ringset/protocol/features'
 import { probePrefix } from '@ringset/protocol/records'
+import { isSeparatedTenant, tenantOf } from '@ringset/routing-table'
 import type { Host } from '#conversation/host.ts'
 
 /**
@@ -8,6 +15,9 @@ import type { Host } from '#conversation/host.ts'
  * saved. The leader also records heartbeats, for connections that last all day.
  */
 export class ActiveUsers {
+  /** See `SetStats.changedTenants`. */
+  readonly changedTenants = new Set<string>()
+  #today = 0
   readonly #env: Host['env']
   readonly #byPartition = new Map<string, Map<number, UserSketch>>()
 
@@ -25,8 +35,26 @@ export class ActiveUsers {
     const { table } = this.#env.table()
     const partition = table === undefined ? '' : partitionOf(uid, table)
     const day = dayOf(wallMs)
-    const sketch = this.#byPartition.get(partition)?.get(day) ?? this.#begin(partition, day)
-    sketch.add(uid)
+    if (day > this.#today) this.#forgetTenants(day)
+    this.#sketchOf(partition, day).add(uid)
+    const tenant = table?.tenantSeparator === undefined ? undefined : tenantOf(uid, table)
+    if (tenant === undefined || !isSeparatedTenant(table!, tenant)) return
+    const isNews = this.#sketchOf(tenantPartition(tenant.prefix), day).add(uid)
+    if (isNews) this.changedTenants.add(tenant.prefix)
+  }
+
+  /** There can be thousands of tenants, so theirs are kept only for today and yesterday. */
+  #forgetTenants(today: number): void {
+    this.#today = today
+    for (const [partition, days] of this.#byPartition) {
+      if (!partition.startsWith(tenantPartition(''))) continue
+      for (const day of days.keys()) if (day < today - 1) days.delete(day)
+      if (days.size === 0) this.#byPartition.delete(partition)
+    }
+  }
+
+  #sketchOf(partition: string, day: number): UserSketch {
+    return this.#byPartition.get(partition)?.get(day) ?? this.#begin(partition, day)
   }
 
   #begin(partition: string, day: number): UserSketch {

@@ -1,11 +1,19 @@
 import { bool, list, struct, uint } from '@ringset/base/encoding'
-import { routingKeyOf } from '@ringset/protocol'
-import { countedDays, type DayCounts, dayOf, partitionOf } from '@ringset/protocol/features'
+import { namesOfSession, routingKeyOf } from '@ringset/protocol'
+import {
+  countedDays,
+  type DayCounts,
+  dayOf,
+  partitionOf,
+  tenantPartition
+} from '@ringset/protocol/features'
 import { probePrefix } from '@ringset/protocol/records'
 import { type SlotSpace, slotOfKey } from '@ringset/routing-table'
-import type { RouterState } from '#conversation/router-state.ts'
+import type { MachineListener, RouterState } from '#conversation/router-state.ts'
+import type { Tenants } from '#conversation/tenants/state/tenants.ts'
 import type { Presence } from '#conversation/users/state/presence.ts'
 import type { SetHistory } from '#kernel/state/fence/set-history.ts'
+import { groupPrefix } from '#kernel/state/rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '#kernel/state/rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '#kernel/state/rows/row-table.ts'
 import type { UserIndex } from '#kernel/state/sessions/user-index.ts'
@@ -25,7 +33,15 @@ interface Tables {
   readonly history: SetHistory
   readonly presence: Presence
   readonly users: UserIndex
+  readonly tenants: Tenants
+  readonly listener: MachineListener
 }
+
+type Count = 'messages' | 'newUsers'
+
+const countsRows = 'daily-counts'
+/** The common prefix of the partitions' rows. */
+export const countsPrefix = `${groupPrefix}/${countsRows}/`
 
 const dayCounts = struct({ day: uint(), messages: uint(), newUsers: uint() })
 
@@ -49,7 +65,7 @@ export class DailyCounts {
       ...storedAs(struct({ isOn: bool() }))
     })
     this.#table = new SetWideTable<CountsRow>(catalog, {
-      name: 'daily-counts',
+      name: countsRows,
       version: 1,
       holds: 'numbers',
       grantsAccess: false,
@@ -94,6 +110,9 @@ export class DailyCounts {
     const { splits, tenants } = entry.space
     const hasPartitions = splits !== undefined || tenants.length > 0
     this.#add(entry, hasPartitions ? senderOf() || routingKeyOf(session)! : '', 'messages')
+    // A tenant's conversation counts for it even if the sender is a shared bot or a back end.
+    if (this.#tables.tenants.tenancy(entry.rows).separator !== '')
+      this.#addToTenant(entry, namesOfSession(session), 'messages')
   }
 
   /**
@@ -112,18 +131,36 @@ export class DailyCounts {
         return
       }
     }
-    this.#add(entry, uid, 'newUsers')
+    this.#addNewUser(entry, uid)
   }
 
   /** Counts a user who connects, if `addUser` deferred counting that user. */
   addConnection(entry: CountedEntry, slot: number, uid: string): void {
     const wasUncounted = this.#tables.users.setUncounted(entry.rows, slot, uid, false)
-    if (wasUncounted) this.#add(entry, uid, 'newUsers')
+    if (wasUncounted) this.#addNewUser(entry, uid)
   }
 
-  #add({ rows, wallMs, space }: CountedEntry, name: string, count: 'messages' | 'newUsers'): void {
+  #addNewUser(entry: CountedEntry, uid: string): void {
+    this.#add(entry, uid, 'newUsers')
+    this.#addToTenant(entry, [uid], 'newUsers')
+  }
+
+  /** Counts for the first of these names whose tenant has a separator. */
+  #addToTenant(entry: CountedEntry, names: readonly string[], count: Count): void {
+    const { tenants, listener } = this.#tables
+    const prefix = names.map(name => tenants.separatedPrefixOf(entry.rows, name)).find(Boolean)
+    if (prefix === undefined) return
+    this.#addTo(entry, tenantPartition(prefix), count)
+    listener.tenantCounted?.(prefix)
+  }
+
+  #add(entry: CountedEntry, name: string, count: Count): void {
+    this.#addTo(entry, partitionOf(name, entry.space), count)
+  }
+
+  #addTo({ rows, wallMs }: CountedEntry, partition: string, count: Count): void {
     if (!this.isCounting(rows)) return
-    const row = this.#table.ofGroup(rows, partitionOf(name, space))
+    const row = this.#table.ofGroup(rows, partition)
     const day = dayOf(wallMs)
     // Search backwards for the day, because a new leader's clock may still be in the previous day.
     let at = row.days.length - 1

@@ -570,6 +570,15 @@ extension type const ErrorCode(String name) {
   /// The name is already taken, or the prefix overlaps with that of another tenant.
   static const tenantOverlaps = ErrorCode('TENANT_OVERLAPS');
 
+  /// The cluster has not declared the character that ends the tenant in a name.
+  static const tenantSeparatorMissing = ErrorCode('TENANT_SEPARATOR_MISSING');
+
+  /// Existing users or groups would join a tenant.
+  static const tenantHasNames = ErrorCode('TENANT_HAS_NAMES');
+
+  /// The tenant is erased, or is being erased.
+  static const tenantErased = ErrorCode('TENANT_ERASED');
+
   /// The cluster has no slot numbers left for another tenant.
   static const tooManyTenants = ErrorCode('TOO_MANY_TENANTS');
 
