@@ -80,7 +80,9 @@ export const featureLevels = {
   /** A group can be deleted. */
   groupDeletion: 12,
   /** Tenants need no slots of their own, and each set has a copy of their rules. */
-  sharedTenants: 12
+  sharedTenants: 12,
+  /** Groups have labels, and one change can cover labels, settings and members. */
+  groupLabels: 12
 } as const
 
 /**

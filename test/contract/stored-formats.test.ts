@@ -1025,6 +1025,24 @@ routerScript.push(
   step('tenantScheduled', { prefix: 'shared/', version: 3 })
 )
 
+routerScript.push(
+  step('compoundGroupChange', {
+    ...ofRevoked,
+    session: `group/${unseen}`,
+    epoch: 7,
+    owners: [],
+    targetSets: [],
+    uid: '',
+    id: 5,
+    change: { ...blankChange, action: 'update', settings: { data: { state: 'open' } } },
+    membersMax: 9,
+    largeAbove: 8,
+    keysMax: 300,
+    caller: 'backend',
+    extras: { labels: ['open'], add: [ofTenant], remove: ['nobody'], ifVersion: undefined }
+  })
+)
+
 describe('the bytes of all commands and rows are fixed', () => {
   it('for routers', () => {
     const machine = new RouterMachine()

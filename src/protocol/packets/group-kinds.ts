@@ -4,6 +4,7 @@ import {
   type GroupChange,
   type GroupMember,
   groupChange,
+  groupExtras,
   groupInfo,
   groupLimits,
   groupMember,
@@ -71,7 +72,8 @@ export const groupKinds = {
       id: id48(),
       change: groupChange,
       digest: added(optional(id48()), undefined),
-      trial: added(optional(trial), undefined)
+      trial: added(optional(trial), undefined),
+      extras: added(optional(groupExtras), undefined)
     }),
     struct({ msgid: uint(), changed: bool(), added: added(optional(uint()), undefined) }),
     {

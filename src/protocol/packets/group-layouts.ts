@@ -40,6 +40,10 @@ export const groupLimits = {
   descriptionBytes: 1_024,
   /** @limit Groups and rooms: size of a group's data as JSON (bytes) → `INVALID_ARGUMENT` */
   dataBytes: 1_024,
+  /** @limit Groups and rooms: labels per group → `BAD_REQUEST` */
+  labels: 16,
+  /** @limit Groups and rooms: size of a label (bytes) → `BAD_REQUEST` */
+  labelBytes: 96,
   inviteBytes: 64,
   /** The minimum invitation code length. Shorter codes could be guessed. */
   inviteMinBytes: 16,
@@ -272,6 +276,26 @@ export const groupChange = converted(
   sent => ({ ...sent, action: sent.action.replace('+', '') }) as GroupChange
 )
 
+const labels = list(text(groupLimits.labelBytes), groupLimits.labels)
+
+/** Whether a text can be a label: it has no spaces or control characters. */
+export const isLabel = (text: string): boolean =>
+  /^[^\s\p{Cc}\p{Cs}]+$/u.test(text) && platformBytes.encodedLength(text) <= groupLimits.labelBytes
+
+/**
+ * What a back end changes in the same step as an `update`; a `create` can have only `labels`, which
+ * replace the earlier ones. Nothing changes unless `ifVersion`, if given, equals the group's
+ * `version` plus its `labelChanges`.
+ */
+export const groupExtrasFields = {
+  labels: optional(labels),
+  add: list(uid, groupLimits.changeUsers),
+  remove: list(uid, groupLimits.changeUsers),
+  ifVersion: optional(uint())
+}
+export const groupExtras = record(groupExtrasFields)
+export type GroupExtras = ValueOf<typeof groupExtras>
+
 /** Default values for the fields that an action does not use. */
 export const blankChange: Omit<GroupChange, 'action'> = {
   uids: [],
@@ -354,7 +378,7 @@ export const anyMember: MemberFilter = { prefix: '', uids: [], only: 'all' }
 /**
  * A group as one user sees it. `version` is the msgid of its newest event. Users who are not
  * members get only the settings without `data`, and the number of members. `requests` are only for
- * admins, and `invite` only for those who may add users.
+ * admins, `invite` only for those who may add users, and `labelled` only for back ends.
  */
 export const groupInfo = record(
   {
@@ -369,7 +393,8 @@ export const groupInfo = record(
     mutedUntilMs: uint(),
     requests: list(uid, groupLimits.requests),
     invite: inviteCode,
-    inviteUntilMs: uint()
+    inviteUntilMs: uint(),
+    labelled: omittable(record({ labels, labelChanges: uint() }))
   },
   'groupInfo'
 )

@@ -26,6 +26,24 @@ export type StoredTeamLink = z.output<typeof teamLink>
 
 /** The collections for users who join or leave. */
 export const teamRecords = {
+  /** A group's labels, and how often they have changed. The group's home set writes it. */
+  groupLabels: collection({
+    name: 'group-labels',
+    schema: z.object({ labels: z.array(z.string()), labelChanges: z.number() }),
+    holds: 'content',
+    grantsAccess: false,
+    erasure: 'kept',
+    export: 'operational'
+  }),
+  /** The index of `groupLabels`, keyed by a label, a space, and the group. */
+  labelledGroup: collection({
+    name: 'local-labelled-group',
+    schema: z.object({}),
+    holds: 'content',
+    grantsAccess: false,
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** Team links, keyed by id. The record expires with the link. */
   link: collection({
     name: 'local-team-link',

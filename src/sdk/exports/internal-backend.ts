@@ -7,7 +7,7 @@ export {
   type ReactionOptions,
   type RecallOptions
 } from '../backend/append.ts'
-export type { GroupOptions } from '../backend/calls/backend-group.ts'
+export { backendGroup, type GroupOptions } from '../backend/calls/backend-group.ts'
 export { allAnswered } from '../backend/calls/batches.ts'
 export type { BackendLink } from '../backend/calls/call.ts'
 export { createToken } from '../backend/create-token.ts'

@@ -335,7 +335,8 @@ export class Filler {
 
   async #setData(place: Place): Promise<void> {
     const data = { order: this.#mark('groupData', 'data', place) }
-    await this.#api.updateGroup({ group: place.name, settings: { data } })
+    const labels = [commonWord, this.#mark('label', 'label', place)]
+    await this.#api.updateGroup({ group: place.name, settings: { data }, labels })
   }
 
   #newMember(place: Place): string {

@@ -124,6 +124,11 @@ const values: Readonly<Record<string, Values>> = {
   'GROUP_MEMBERS.enough': always(undefined),
   'GROUP_CHANGE.id': unique,
   'GROUP_CHANGE.trial': always(undefined),
+  'GROUP_CHANGE.extras': optional(({ uid }) => [{ labels: ['a'], add: [uid], remove: [] }]),
+  'UpdateGroup.add': optional(({ uid }) => [[uid]]),
+  'UpdateGroup.remove': always(undefined),
+  labels: always(undefined),
+  label: optional(always(commonWord)),
   'GROUP_CHANGE.change': ({ uid, text }) =>
     groupActions.map(action => ({
       action,
@@ -204,7 +209,9 @@ const plainFields = new Set(
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
   deferred localTime timeZone ringSeconds maxDurationSeconds days until format allowPartial
-  adopt quotaBytes retention digest unreadOnly pinned policy groupAdds notify`.split(/\s+/)
+  clearLabels ifVersion adopt quotaBytes retention digest unreadOnly pinned policy groupAdds notify`.split(
+    /\s+/
+  )
 )
 
 /** The holder of such a secret is not an outsider, so the requests have a wrong one or none. */

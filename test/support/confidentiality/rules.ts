@@ -144,6 +144,8 @@ const rules = {
     user: (viewer, item) => viewer.joined.has(item.place!) || readsTimeline(viewer, item),
     scopes: [...ofUsers, 'messages:read', 'groups:read', 'users:read']
   },
+  /** A group's label, which no user sees. */
+  label: { user: () => false, scopes: ['groups:read'] },
   /** Members may see it if they may add users. */
   invitation: {
     user: ({ joined }, { place }) => joined.has(place!) && place!.settings?.adding === 'members',

@@ -69,6 +69,11 @@ export const apiErrors = {
     'The user has too many persistent MQTT sessions.',
     'Give each device a fixed client identifier. To delete a session, connect with its identifier and a clean session.'
   ),
+  GROUP_CHANGED: refusal(
+    918,
+    'The group no longer has the version in `ifVersion`.',
+    'Read the group again, and decide whether the change still applies.'
+  ),
   API_KEY_EXISTS: refusal(
     463,
     'An API key with this name already exists.',

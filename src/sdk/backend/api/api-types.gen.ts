@@ -1848,6 +1848,8 @@ export interface CreateGroupRequest {
   readonly settings?: GroupSettings | undefined
   /** Like `exact` of `BanUser`, for `owner` and `members`. */
   readonly exact?: boolean | undefined
+  /** The labels by which `ListGroups` finds it, each up to 96 bytes without spaces. Only API keys can set and see them. */
+  readonly labels?: ReadonlyArray<string> | undefined
 }
 
 /** The result of a change of a group. */
@@ -1884,8 +1886,10 @@ export interface Group {
   readonly requests: ReadonlyArray<string>
   /** The current invitation. Only for a key that also has the scope `groups:write`. */
   readonly invitation?: Invitation | undefined
-  /** The msgid of its newest change. */
+  /** Grows with each change of its settings, members or labels, but not with messages. Without labels, it is the msgid of the newest change. */
   readonly version: number
+  /** Its labels, sorted. Only for an API key. */
+  readonly labels: ReadonlyArray<string>
 }
 
 /** Selects members of a group. A member must meet all conditions. */
@@ -1955,7 +1959,19 @@ export interface UpdateGroupRequest {
   /** The name of the group. */
   readonly group: string
   /** The settings that change. */
-  readonly settings: GroupSettings
+  readonly settings?: GroupSettings | undefined
+  /** Replaces its labels: see `CreateGroupRequest`. This and the following fields need an API key. */
+  readonly labels?: ReadonlyArray<string> | undefined
+  /** Removes all its labels. */
+  readonly clearLabels?: boolean | undefined
+  /** The users to add, as by `AddGroupMembers`. */
+  readonly add?: ReadonlyArray<string> | undefined
+  /** The members to remove, as by `RemoveGroupMembers`. */
+  readonly remove?: ReadonlyArray<string> | undefined
+  /** If the group's `version` differs, nothing changes, and the call fails with `GROUP_CHANGED`. */
+  readonly ifVersion?: number | undefined
+  /** Like `exact` of `BanUser`, for `add` and `remove`. */
+  readonly exact?: boolean | undefined
 }
 
 /** Users of a group. */
@@ -2564,6 +2580,8 @@ export interface ListGroupsRequest {
   readonly pageToken?: string | undefined
   /** Only the groups of this tenant. */
   readonly tenant?: string | undefined
+  /** Only the groups with this label, sorted by name. It reads no other groups. */
+  readonly label?: string | undefined
 }
 
 /** Names a tenant. */
@@ -2796,7 +2814,7 @@ export interface Methods<Options> {
   readonly listGroupMembers: (request: ListGroupMembersRequest, options?: Options) => Promise<ListGroupMembersResponse>
   /** Lists the members who have read a message, in a group of up to 100 members. Needs the scope `groups:read`. A user can call it. */
   readonly listGroupReaders: (request: ListGroupReadersRequest, options?: Options) => Promise<ListGroupReadersResponse>
-  /** Changes the settings of a group. Needs the scope `groups:write`. A user can call it. */
+  /** Changes the settings, labels and members of a group in one step: all of them, or none. Needs the scope `groups:write`. A user can call it. */
   readonly updateGroup: (request: UpdateGroupRequest, options?: Options) => Promise<GroupChange>
   /** Adds users, regardless of their privacy settings. Also approves their requests to join. Needs the scope `groups:write`. A user can call it. */
   readonly addGroupMembers: (request: GroupUsersRequest, options?: Options) => Promise<GroupChange>

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import { groupSession } from '@ringset/protocol'
 import * as rules from '@ringset/protocol/arguments'
-import { type PayloadOf, packet } from '@ringset/protocol/packets'
+import { type GroupExtras, type PayloadOf, packet } from '@ringset/protocol/packets'
 import { findReaders } from '@ringset/route-client'
 import { changeIds } from '../../client/groups/change-ids.ts'
 import { type GroupCall, GroupHandle } from '../../client/groups/group.ts'
@@ -53,19 +53,25 @@ const optionsAt: {
   receipts: 0
 }
 
-/** A group handle in which each method is one `Call`, however many requests it needs. */
+/**
+ * A group handle in which each method is one `Call`, however many requests it needs.
+ * @param extras what `create` and `update` change in the same step.
+ */
 export function backendGroup(
   link: BackendLink,
   path: CallPath,
   name: string,
-  options: GroupOptions
+  options: GroupOptions,
+  extras?: GroupExtras
 ): Group {
   const { uid, key, waitForSet } = groupFields(options, 'group.options')
   const identify = changeIds(key)
   const sendIn =
     (call: Call): GroupCall =>
     (kind, request) => {
-      const payload = { ...request, uid, ...identify(request) } as never
+      const { action = '' } = (request as Partial<PayloadOf<'GROUP_CHANGE'>>).change ?? {}
+      const more = extras && ['create', 'update'].includes(action) && { extras }
+      const payload = { ...request, uid, ...identify(request), ...more } as never
       if (kind === 'READ_BY') return readersOf(link, call, name, payload) as never
       return call.request(name, kind, payload) as never
     }

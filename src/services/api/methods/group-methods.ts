@@ -1,6 +1,9 @@
-import { RingsetError } from '@ringset/base'
+import { ignoring, RingsetError } from '@ringset/base'
 import { pagesAfter } from '@ringset/base/async'
-import { groupLimits } from '@ringset/protocol/packets'
+import type { ApiRequest } from '@ringset/net/rpc'
+import { type GroupExtras, groupLimits, isLabel, namesPage } from '@ringset/protocol/packets'
+import { teamRecords } from '@ringset/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import {
   type Group,
   type GroupMember,
@@ -10,11 +13,14 @@ import {
 } from '@ringset/sdk/internal/client'
 import { emptyExample, type Given } from '../example.ts'
 import { type Call, inRange, type Methods, participants } from '../method.ts'
-import { namePage } from '../name-pages.ts'
+import { namePage, tenantFor } from '../name-pages.ts'
+import { listPage } from '../page-token.ts'
 
 interface OfGroup {
   readonly group: string
 }
+
+type Extras = { readonly [Field in keyof GroupExtras]?: Readonly<GroupExtras[Field]> }
 
 const ofGroup = ({ group }: Given) => ({ group })
 const ofNewGroup = ({ name }: Given) => ({ group: name })
@@ -45,13 +51,51 @@ function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string)
 
 export async function shownGroup(request: OfGroup, call: Call) {
   const group = groupOf(request, call)
-  const info = await group.info()
+  const info =
+    call.caller.actsAs === undefined
+      ? await call.asBackend().labelledGroup(group.name)
+      : { ...(await group.info()), labels: [] }
   // Anyone with the invitation code can change the membership. For a user, the router has already
   // checked permissions.
   const { caller } = call
   const isUser = caller.actsAs !== undefined && caller.bot === undefined
   const invitation = isUser || caller.hasScope('groups:write') ? info.invitation : undefined
   return { ...info, group: group.name, session: group.session, settings: info, invitation }
+}
+
+/** Throws BAD_REQUEST. */
+function checkLabel(label: string): void {
+  if (isLabel(label)) return
+  const text = `a label must be 1 to ${groupLimits.labelBytes} bytes without spaces`
+  throw new RingsetError('BAD_REQUEST', text)
+}
+
+/** Like `groupOf`, for a change that may have extras. Throws FORBIDDEN and BAD_REQUEST. */
+function groupWith(request: OfGroup, call: Call, given: Extras): Group {
+  const { labels, add = [], remove = [], ifVersion } = given
+  if ((labels ?? ifVersion ?? add[0] ?? remove[0]) === undefined) return groupOf(request, call)
+  if (call.caller.actsAs !== undefined)
+    throw new RingsetError('FORBIDDEN', 'labels, add, remove and ifVersion need an API key')
+  // A router of the previous release would ignore them.
+  if (!hasLevel(call.table().table, featureLevels.groupLabels))
+    throw new RingsetError('FEATURE_DISABLED')
+  labels?.forEach(checkLabel)
+  if (add.some(uid => remove.includes(uid)))
+    throw new RingsetError('BAD_REQUEST', 'a user cannot be in both add and remove')
+  const extras = { labels: labels && [...labels], add: [...add], remove: [...remove], ifVersion }
+  return call.asBackend().groupWith(request.group, call.idempotency?.contentId, extras)
+}
+
+/** A page of the groups with a label. It merges one page of the index from each set. */
+async function labelledPage(call: Call, label: string, request: ApiRequest<'listGroups'>) {
+  checkLabel(label)
+  const tenant = (await tenantFor(call, request.tenant))?.prefix
+  const prefix = `${label} ${tenant ?? ''}`
+  const index = call.records.collection(teamRecords.labelledGroup)
+  const { items, ...page } = await listPage(call, `label ${prefix}`, request.pageToken, after =>
+    index.find({ prefix, tenant, after, limit: namesPage })
+  )
+  return { ...page, names: items.map(({ owner }) => owner) }
 }
 
 /** Summarizes a list of users for the audit log. */
@@ -62,14 +106,18 @@ export const groupMethods = {
   createGroup: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group', owner: 'subject', members: 'target' },
+    names: { group: 'group', owner: 'subject', members: 'target', labels: 'text' },
     retry: 'routers',
     paging: 'none',
     example: { request: ({ name, uid }) => ({ group: name, owner: uid, members: [uid] }) },
     audit: { of: 'all', title: ({ group }) => `Create group ${group}` },
     run(request, call) {
       const members = [...new Set([request.owner, ...request.members])]
-      return groupOf(request, call).create({ ...(request.settings as GroupSettings), members })
+      const labels = request.labels.length > 0 ? request.labels : undefined
+      return groupWith(request, call, { labels }).create({
+        ...(request.settings as GroupSettings),
+        members
+      })
     }
   },
   getGroup: {
@@ -84,13 +132,20 @@ export const groupMethods = {
   listGroups: {
     callers: [],
     reveals: 'anything',
-    names: { tenant: 'text' },
+    names: { tenant: 'text', label: 'text' },
     retry: 'safe',
     paging: { items: 'groups' },
     example: emptyExample,
     async run(request, call) {
-      const { names, ...page } = await namePage(call, 'groups', request)
-      const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
+      const { label } = request
+      const { names, ...page } = await (label === undefined
+        ? namePage(call, 'groups', request)
+        : labelledPage(call, label, request))
+      const read = (group: string) => shownGroup({ group }, call).catch(ignoring('GROUP_NOT_FOUND'))
+      // A group may have been deleted, or have lost the label, since its name was read.
+      const groups = (await Promise.all(names.map(read))).flatMap(group =>
+        group && (label === undefined || group.labels.includes(label)) ? group : []
+      )
       return { groups, ...page }
     }
   },
@@ -136,14 +191,17 @@ export const groupMethods = {
   updateGroup: {
     callers: ['user'],
     reveals: 'conversation',
-    names: { group: 'group' },
+    names: { group: 'group', labels: 'text', add: 'target', remove: 'restricted' },
     retry: 'routers',
     paging: 'none',
     example: { request: ({ group, name }) => ({ group, settings: { title: name } }) },
     audit: {
-      of: ({ settings }) => accessSettings.some(name => settings?.[name]),
-      title: ({ group, settings }) =>
-        `${statusChanges[settings?.status ?? '']?.verb ?? 'Change'} group ${group}`
+      of: ({ settings, add, remove }) =>
+        add.length + remove.length > 0 || accessSettings.some(name => settings?.[name]),
+      title: ({ group, settings, add, remove }) =>
+        `${statusChanges[settings?.status ?? '']?.verb ?? 'Change'} group ${group}` +
+        (add.length > 0 ? `, add ${some(add)}` : '') +
+        (remove.length > 0 ? `, remove ${some(remove)}` : '')
     },
     confirmation: {
       effects: ({ settings }) => [
@@ -151,7 +209,17 @@ export const groupMethods = {
       ],
       result: () => 'The group was updated.'
     },
-    run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
+    run(request, call) {
+      const { settings, clearLabels, add, remove, ifVersion } = request
+      const labels = request.labels.length > 0 || clearLabels ? request.labels : undefined
+      if ((settings ?? labels ?? add[0] ?? remove[0]) === undefined)
+        throw new RingsetError(
+          'BAD_REQUEST',
+          'settings, labels, clearLabels, add or remove is required'
+        )
+      const group = groupWith(request, call, { labels, add, remove, ifVersion })
+      return group.update((settings ?? {}) as GroupSettings)
+    }
   },
   addGroupMembers: {
     callers: ['user'],

@@ -1,13 +1,19 @@
 import { ignoring, RingsetError } from '@ringset/base'
-import { parseSession } from '@ringset/protocol'
-import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/protocol/packets'
+import { groupSession, parseSession } from '@ringset/protocol'
+import type { AnswerKind, GroupExtras, PayloadOf, RequestKind } from '@ringset/protocol/packets'
 import {
   AppendIdentity,
   allAnswered,
   BackendCalls,
-  type BackendLink
+  type BackendLink,
+  backendGroup
 } from '@ringset/sdk/internal/backend'
-import type { ReadPage } from '@ringset/sdk/internal/client'
+import {
+  type Group,
+  type GroupInfo,
+  groupInfoOf,
+  type ReadPage
+} from '@ringset/sdk/internal/client'
 import { chargedRequest } from '../budgets/call-work.ts'
 
 /** Sends a request to the set of a uid, group, room or slot. */
@@ -26,15 +32,34 @@ export const callDeadlineMs = 10_000
 export class NodeBackend extends BackendCalls {
   readonly request: SendRequest
 
-  constructor(link: Pick<BackendLink, 'env' | 'route'>, request: SendRequest) {
-    super({
-      ...link,
+  readonly #link: BackendLink
+
+  constructor(ports: Pick<BackendLink, 'env' | 'route'>, request: SendRequest) {
+    const link: BackendLink = {
+      ...ports,
       deadlineMs: callDeadlineMs,
       ready: async () => {},
       isClosed: () => false,
       charge: chargedRequest
-    })
+    }
+    super(link)
+    this.#link = link
     this.request = request
+  }
+
+  /** Like `group`, but `create` and `update` also change labels and members, in the same step. */
+  groupWith(name: string, key: string | undefined, extras: GroupExtras): Group {
+    return backendGroup(this.#link, this.path, name, { key }, extras)
+  }
+
+  /** A group's state with its labels, and the version that `GroupExtras.ifVersion` expects. */
+  labelledGroup(name: string): Promise<GroupInfo & { labels: string[] }> {
+    return this.path.run('group.info', undefined, async call => {
+      const request = { uid: '', session: groupSession(name), invite: '' }
+      const { labelled, ...info } = await call.request(name, 'GROUP_INFO', request)
+      const { labels = [], labelChanges = 0 } = labelled ?? {}
+      return { ...groupInfoOf(name, info), labels, version: info.version + labelChanges }
+    })
   }
 
   /**

@@ -53,7 +53,9 @@ export class ChangeBudget {
     const home = new SessionHome(sessionRowOf(this.#term, session))
     // At the quota, ration these actions instead of refusing them. Moderation must keep working,
     // and deactivating an owner must be able to transfer the group.
-    const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
+    const isRationed =
+      ['role', 'mute', 'update'].includes(change.action) && !payload.extras?.add.length
+    const atQuota = isRationed ? 'rationed' : 'refused'
     return this.#tenantQuota.refusal(home, workOfValue(change, 0), atQuota)
   }
 

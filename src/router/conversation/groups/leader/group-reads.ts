@@ -11,6 +11,7 @@ import { blocks, sessionRowOf, userOf } from '#conversation/messages/leader/user
 import type { Term } from '#conversation/term.ts'
 import type { GroupRows } from '../state/group-events.ts'
 import { GroupParticipant } from '../state/group-participant.ts'
+import { labelsOf } from '../state/group-records.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../state/group-rules.ts'
 import { bucketCount, bucketsPerShard, exists, shardCount } from '../state/groups.ts'
 import { isPresent, type Member, stateOf, wasMemberAt } from '../state/member.ts'
@@ -55,7 +56,8 @@ export class GroupReads {
       mutedUntilMs: member?.mutedUntilMs ?? 0,
       requests: role === 'member' || isGuest ? [] : [...info.requests],
       invite: home?.invite ?? '',
-      inviteUntilMs: home?.inviteUntilMs ?? 0
+      inviteUntilMs: home?.inviteUntilMs ?? 0,
+      labelled: uid === '' ? labelsOf(this.#term.machine, rows, group) : undefined
     }
   }
 

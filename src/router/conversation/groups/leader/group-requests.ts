@@ -3,6 +3,7 @@ import { checkUid, isGroup, isKnownSetting, parseSession } from '@ringset/protoc
 import {
   type GroupChange,
   groupLimits,
+  isLabel,
   type Packet,
   type PayloadOf,
   type SettingsPatch
@@ -16,7 +17,7 @@ import type { Steps } from '#kernel/leader/tasks.ts'
 import type { AppendRouting } from '#kernel/state/commands/append.ts'
 import type { CommandError, FieldsOf } from '#kernel/state/commands/command.ts'
 import { commandError, isCommandError } from '#kernel/state/commands/command.ts'
-import type { SlotPlace } from '../state/group-commands.ts'
+import type { ChangeResult, SlotPlace } from '../state/group-commands.ts'
 import { groupCommands } from '../state/group-commands.ts'
 import type { Creator } from '../state/group-records.ts'
 import type { GroupRef } from '../state/groups.ts'
@@ -112,6 +113,7 @@ export class GroupRequests {
   #log(request: Packet<'GROUP_CHANGE'>, caller: Creator, settle: Settle): void {
     const { env, limits, proposals } = this.#term
     const { slot, slotEpoch, payload } = request
+    const { extras, ...plain } = payload
     const { session } = payload
     const slots = new Set(joiningUsers(payload).map(uid => env.table().slotOf(uid)))
     const unapplied = this.#begin(session)
@@ -121,17 +123,20 @@ export class GroupRequests {
     const sizes = { membersMax: groupLimits.members, largeAbove: limits.largeGroupAbove }
     const fields = {
       ...routing,
-      ...payload,
+      ...plain,
       ...sizes,
       keysMax: changeKeysMax(this.#term, payload),
       caller
     }
-    const isProposed = proposals.propose(groupCommands.attributedGroupChange, fields, result => {
+    const done = (result: unknown): void => {
       this.#end(session, unapplied)
-      const changed = !isCommandError(result) && result.changed
+      const changed = !isCommandError(result) && (result as ChangeResult).changed
       if (changed && payload.change.action === 'create') env.metrics.count('groups_created_total')
       settle(result, changed)
-    })
+    }
+    const isProposed = extras
+      ? proposals.propose(groupCommands.compoundGroupChange, { ...fields, extras }, done)
+      : proposals.propose(groupCommands.attributedGroupChange, fields, done)
     if (isProposed) return
     this.#end(session, unapplied)
     settle(commandError('OVERLOADED'), false)
@@ -189,7 +194,8 @@ export class GroupRequests {
   }
 }
 
-function joiningUsers({ uid, change }: PayloadOf<'GROUP_CHANGE'>): readonly string[] {
+function joiningUsers({ uid, change, extras }: PayloadOf<'GROUP_CHANGE'>): readonly string[] {
+  if (change.action === 'update') return extras?.add ?? []
   if (change.action === 'add') return change.uids
   if (change.action === 'join') return [uid]
   return change.action === 'create' ? [uid, ...change.uids].filter(one => one !== '') : []
@@ -218,6 +224,24 @@ export function checkChange({ uid, change, trial }: PayloadOf<'GROUP_CHANGE'>): 
   if (action === 'invite' && invite !== '' && invite.length < groupLimits.inviteMinBytes) {
     refuse('an invitation code must be at least 16 characters long')
   }
+}
+
+/** Throws FORBIDDEN, FEATURE_DISABLED, BAD_UID and BAD_PACKET. */
+export function checkExtras(
+  { env }: Term,
+  { uid, change, extras }: PayloadOf<'GROUP_CHANGE'>,
+  isUser: boolean
+): void {
+  if (extras === undefined) return
+  if (isUser || uid !== '') throw new RingsetError('FORBIDDEN', 'only a back end can do this')
+  if (!hasLevel(env.table().table, featureLevels.groupLabels))
+    throw new RingsetError('FEATURE_DISABLED')
+  const { labels = [], add, remove, ifVersion } = extras
+  for (const one of [...add, ...remove]) checkUid(one)
+  const isLabelsOnly = add.length + remove.length === 0 && ifVersion === undefined
+  const fits = change.action === 'update' || (change.action === 'create' && isLabelsOnly)
+  if (!fits || !labels.every(isLabel) || add.some(one => remove.includes(one)))
+    throw new RingsetError('BAD_PACKET', 'the labels or the members of this change are invalid')
 }
 
 /**

@@ -47,6 +47,10 @@ export function* prepareChange(
     return (yield* nameRefusal(term, parseSession(session).routingKey, caller)) ?? change
   }
   if (change.action === 'add') return (yield* approvalRefusal(term, at, payload)) ?? change
+  if (payload.extras?.add.length) {
+    const adding = { ...payload, change: { ...change, uids: payload.extras.add } }
+    return (yield* approvalRefusal(term, at, adding)) ?? change
+  }
   const isTransfer = change.action === 'role' && change.role === 'owner'
   if (isTransfer && uid === '' && change.uids[0] === noOwner) return change
   // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.

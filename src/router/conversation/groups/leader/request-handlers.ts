@@ -12,6 +12,7 @@ import { ChangeBudget } from './change-budget.ts'
 import { GroupReads } from './group-reads.ts'
 import {
   checkChange,
+  checkExtras,
   checkLevel,
   checkSettings,
   deactivatedRefusal,
@@ -121,6 +122,8 @@ function changeGroup(
   const isUser = !isBackEnd(from)
   checkSettings(payload.change.settings, isUser)
   checkLevel(term, payload.change)
+  checkExtras(term, payload, isUser)
+  if (payload.extras?.add.some(uid => isErased(term, uid))) throw new RingsetError('UID_RETIRED')
   if (!isUser && payload.change.action !== 'leave' && isErased(term, payload.uid))
     throw new RingsetError('UID_RETIRED')
   if (!isUser && bringsErased(term, payload.change)) throw new RingsetError('UID_RETIRED')

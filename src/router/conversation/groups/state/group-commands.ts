@@ -12,10 +12,13 @@ import {
 import { firstKeyId, isDeleted, isGroup } from '@ringset/protocol'
 import { decodeMessage, messageTypes } from '@ringset/protocol/content'
 import {
+  blankChange,
   encodeGroupEvent,
   type GroupChange,
   type GroupEvent,
+  type GroupExtras,
   groupChange,
+  groupExtrasFields,
   messageKinds,
   name,
   type ReadState,
@@ -39,6 +42,7 @@ import {
   namesIn,
   owned
 } from '#kernel/state/commands/command.ts'
+import type { RowReader } from '#kernel/state/rows/row-table.ts'
 import { introductionId } from '#kernel/state/sessions/group-copies.ts'
 import { emptyState } from '#kernel/state/sessions/session-state.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
@@ -50,11 +54,19 @@ import { GroupParticipant } from './group-participant.ts'
 import {
   creators,
   isCreatedByUser,
+  labelsOf,
   nameTakenRefusal,
   reserveName,
+  setLabels,
   updateListing
 } from './group-records.ts'
-import { decide, isBeingRestated, retryLater, updateOutsiders } from './group-rules.ts'
+import {
+  decide,
+  isBeingRestated,
+  memberRefusal,
+  retryLater,
+  updateOutsiders
+} from './group-rules.ts'
 import { isPresent, type Member, mayRead } from './member.ts'
 import { unpack } from './packed-members.ts'
 import type { Replacement } from './replaced-buckets.ts'
@@ -66,7 +78,7 @@ export interface SlotPlace {
   readonly setId: string
 }
 
-interface ChangeResult {
+export interface ChangeResult {
   readonly msgid: number
   readonly changed: boolean
 }
@@ -83,7 +95,12 @@ const changeFields = {
 const changeLayout = struct(changeFields)
 const largeChangeFields = { ...changeFields, membersMax: uint(), largeAbove: uint() }
 const keyedChangeFields = { ...largeChangeFields, digest: optional(id48()), keysMax: uint() }
-const attributedChangeLayout = struct({ ...keyedChangeFields, caller: oneOf(creators) })
+const attributedChangeFields = { ...keyedChangeFields, caller: oneOf(creators) }
+const attributedChangeLayout = struct(attributedChangeFields)
+const compoundChangeLayout = struct({
+  ...attributedChangeFields,
+  extras: struct(groupExtrasFields)
+})
 
 /** The number of members whose slots one command examines. */
 const introducedPerEntry = 1_024
@@ -138,6 +155,16 @@ export const groupCommands = {
     level: featureLevels.applicationGroups,
     names: namesIn.session,
     layout: attributedChangeLayout,
+    apply: changeGroup
+  }),
+
+  /** Like `attributedGroupChange`, but it also changes labels and members: see `groupExtras`. */
+  compoundGroupChange: ownerCommand({
+    number: 203,
+    isHousekeeping: false,
+    level: featureLevels.groupLabels,
+    names: namesIn.session,
+    layout: compoundChangeLayout,
     apply: changeGroup
   }),
 
@@ -285,14 +312,21 @@ export const groupCommands = {
   })
 }
 
+type ChangeFields = ValueOf<typeof changeLayout> & Partial<ValueOf<typeof compoundChangeLayout>>
+
+/** One action of a change, and its event, unless it has no effect. */
+interface Part {
+  readonly change: GroupChange
+  readonly event: GroupEvent | undefined
+}
+
 function changeGroup(
   state: RouterState,
-  fields: ValueOf<typeof changeLayout> & Partial<ValueOf<typeof attributedChangeLayout>>,
+  fields: ChangeFields,
   entry: AppliedEntry
 ): ChangeResult | CommandError {
-  const { slot, epoch, owners, targetSets, session, uid, id, change } = fields
-  const { largeAbove = Infinity, caller } = fields
-  const { groups, copies, sessions } = state
+  const { slot, owners, targetSets, session, uid, id, change, caller } = fields
+  const { groups, sessions } = state
   const { rows, wallMs } = entry
   const row = sessions.get(rows, slot, session)
   if (change.action === 'create' && isDeleted(groups.info(rows, row).settings)) {
@@ -307,45 +341,87 @@ function changeGroup(
   if (typeof before === 'string') return commandError(before)
   const at = { groups, rows, group: row }
   if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
-  const request = { ...fields, wallMs }
-  const event = decide(at, request)
-  if (typeof event === 'string') return commandError(event)
+  const { ifVersion, labels } = fields.extras ?? {}
+  if (ifVersion !== undefined && ifVersion !== versionOf(state, rows, row))
+    return commandError(memberRefusal(at, uid) ?? 'GROUP_CHANGED')
+  // All parts are decided before the first one is applied, so that a refusal changes nothing.
+  const parts: Part[] = []
+  for (const part of partsOf(change, fields.extras)) {
+    const event = decide(at, { ...fields, change: part, wallMs })
+    if (typeof event === 'string') return commandError(event)
+    parts.push({ change: part, event })
+  }
   if (ids.isFull()) return commandError('TOO_MANY_KEYS')
-  if (event !== undefined && groups.info(rows, row).isLarge) {
+  const hasEvent = parts.some(({ event }) => event !== undefined)
+  if (hasEvent && groups.info(rows, row).isLarge) {
     beginEra(state, entry, row, targetSets)
     if (isBeingRestated(at)) return commandError(retryLater)
   }
-  const isFirst = event !== undefined && groups.info(rows, row).version === 0
+  const isFirst = hasEvent && groups.info(rows, row).version === 0
   if (isFirst && !reserveName(state, entry, row, caller)) {
     return commandError(change.action === 'create' ? nameTakenRefusal(caller) : 'GROUP_NOT_FOUND')
   }
-  const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
-  if (joins && !introduce(state, entry, row, event.uids, owners)) {
+  const joining = parts.find(({ event }) => joins(event))?.event
+  if (joining && !introduce(state, entry, row, joining.uids, owners)) {
     return commandError('SLOT_SEALED')
   }
+  let changed = false
+  for (const part of parts) if (applyPart(state, entry, row, fields, part)) changed = true
+  // A repeated creation must not undo the changes of labels since the first.
+  const relabels = labels !== undefined && (isFirst || change.action === 'update')
+  if (relabels && setLabels(state, entry, row, labels)) changed = true
+  // The id is stored even if nothing has changed, because a late retry must not undo what has
+  // happened since.
+  ids.add(entry)
+  return resultFor(at, uid, { msgid: row.latest, changed })
+}
+
+/** It grows with each event, and with each change of labels, which members do not see. */
+function versionOf(state: RouterState, rows: RowReader, row: SessionRow): number {
+  return state.groups.info(rows, row).version + (labelsOf(state, rows, row)?.labelChanges ?? 0)
+}
+
+/** The changes of members come first, because their events repeat the group's earlier title. */
+function partsOf(change: GroupChange, extras: GroupExtras | undefined): GroupChange[] {
+  const ofMembers = (['add', 'remove'] as const).flatMap(action =>
+    extras?.[action].length ? { ...blankChange, action, uids: extras[action] } : []
+  )
+  return [...ofMembers, change]
+}
+
+const joins = (event: GroupEvent | undefined): boolean =>
+  event !== undefined && ['create', 'add', 'join'].includes(event.action)
+
+/** Applies a change that is known to succeed. Returns whether it has changed anything. */
+function applyPart(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  { slot, epoch, targetSets, uid, id, largeAbove = Infinity }: ChangeFields,
+  { change, event }: Part
+): boolean {
+  const { groups, copies } = state
+  const { rows, wallMs } = entry
   const logRevocations = watchGroupChange(state, entry, row, change, event)
-  updateOutsiders(at, request, event)
+  updateOutsiders({ groups, rows, group: row }, { uid, change, wallMs }, event)
   let changed = event !== undefined
   if (event !== undefined) {
-    if (isFirst) {
+    if (groups.info(rows, row).version === 0) {
       copies.addSlot(rows, row, slot)
       groups.homes.touch(Object.assign(groups.home(rows, row), { introducedEpoch: epoch }))
     }
     beginEra(state, entry, row, targetSets)
     const { isLarge, memberCount } = groups.info(rows, row)
-    const becomesLarge = joins && memberCount + event.uids.length > largeAbove
+    const becomesLarge = joins(event) && memberCount + event.uids.length > largeAbove
     const body = encodeGroupEvent(event, isLarge || becomesLarge)
-    const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
+    const fields = { from: uid, clientMsgId: firstKeyId + id, type: messageTypes.bytes }
     const message = { ...fields, kind: messageKinds.membership, body }
     appendOwnMessage(state, entry, row, message, targetSets)
     if (change.action === 'delete') beginDeletion(state, entry, row)
   } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
   logRevocations()
   if (setsListing(change, event)) updateListing(state, entry, row)
-  // The id is stored even if nothing has changed, because a late retry must not undo what has
-  // happened since.
-  ids.add(entry)
-  return resultFor(at, uid, { msgid: row.latest, changed })
+  return changed
 }
 
 const setsListing = ({ action }: GroupChange, event: GroupEvent | undefined): boolean =>

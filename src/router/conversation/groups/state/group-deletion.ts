@@ -18,6 +18,7 @@ import { reschedule } from '#conversation/retention/state/schedule.ts'
 import type { RouterState } from '#conversation/router-state.ts'
 import type { AppliedEntry } from '#kernel/state/commands/command.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
+import { setLabels } from './group-records.ts'
 
 /** Does the home's part of a deletion, whose event is the group's newest message. */
 export function beginDeletion(state: RouterState, entry: AppliedEntry, row: SessionRow): void {
@@ -26,6 +27,7 @@ export function beginDeletion(state: RouterState, entry: AppliedEntry, row: Sess
   groups.homes.touch(Object.assign(groups.home(rows, row), { invite: '', inviteUntilMs: 0 }))
   new MessageAttachments(state, entry, row).releaseBefore(row.latest)
   retention.timers.put(rows, row, [])
+  setLabels(state, entry, row, [])
   // The schedule does not move with a slot. This flag makes a new owner rebuild it.
   retention.slots.touch(Object.assign(retention.ofSlot(rows, row.slot), { hasOwnPolicies: true }))
   reschedule(state, entry, row)

@@ -84,3 +84,38 @@ export function updateListing(
     records.put(entry, at, key, permanentContent({ title: settings.title, description }))
   } else if (records.get(entry.rows, at, key)) records.put(entry, at, key, undefined)
 }
+
+const labelsKey = keyIn(teamRecords.groupLabels)
+
+/** Undefined if the group has never had labels. */
+export function labelsOf({ records }: RouterState, rows: RowReader, group: GroupRef) {
+  const found = records.get(rows, ownerOf(group), labelsKey)
+  if (found === undefined) return undefined
+  const { labels = [], labelChanges = 0 } = recordFields(teamRecords.groupLabels, found.value) ?? {}
+  return { labels, labelChanges }
+}
+
+/** Replaces a group's labels and their index entries. Returns whether they have changed. */
+export function setLabels(
+  state: RouterState,
+  entry: AppliedEntry,
+  group: GroupRef,
+  wanted: readonly string[]
+): boolean {
+  const at = ownerOf(group)
+  const { labels: before = [], labelChanges = 0 } = labelsOf(state, entry.rows, group) ?? {}
+  const labels = [...new Set(wanted)].sort()
+  const changed = new Set(before).symmetricDifference(new Set(labels))
+  for (const label of changed) {
+    const key = keyIn(teamRecords.labelledGroup, `${label} ${at.owner}`)
+    state.records.put(entry, at, key, labels.includes(label) ? permanentContent({}) : undefined)
+  }
+  if (changed.size === 0) return false
+  state.records.put(
+    entry,
+    at,
+    labelsKey,
+    permanentContent({ labels, labelChanges: labelChanges + 1 })
+  )
+  return true
+}

@@ -436,16 +436,20 @@ interface class Api {
   /// * [members]: The other members. A group has at most 100,000.
   /// * [settings]: Its settings.
   /// * [exact]: Like `exact` of `BanUser`, for `owner` and `members`.
+  /// * [labels]: The labels by which `ListGroups` finds it, each up to 96 bytes without spaces.
+  /// Only API keys can set and see them.
   Future<GroupChange> createGroup({
     required String group,
     List<String> members = const [],
     GroupSettings? settings,
     bool? exact,
+    List<String> labels = const [],
   }) => _call('create-group', {
     'group': group,
     if (members.isNotEmpty) 'members': members,
     if (settings case final value?) 'settings': value.toJson(),
     if (exact case final value?) 'exact': value,
+    if (labels.isNotEmpty) 'labels': labels,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Returns the settings and the state of a group.
@@ -494,16 +498,36 @@ interface class Api {
     if (msgid case final value?) 'msgid': value,
   }, ListGroupReadersResponse.fromJson, hasEffects: false);
 
-  /// Changes the settings of a group.
+  /// Changes the settings, labels and members of a group in one step: all of them, or none.
   ///
   /// * [group]: The name of the group.
   /// * [settings]: The settings that change.
+  /// * [labels]: Replaces its labels: see `CreateGroupRequest`. This and the following fields need
+  /// an API key.
+  /// * [clearLabels]: Removes all its labels.
+  /// * [add]: The users to add, as by `AddGroupMembers`.
+  /// * [remove]: The members to remove, as by `RemoveGroupMembers`.
+  /// * [ifVersion]: If the group's `version` differs, nothing changes, and the call fails with
+  /// `GROUP_CHANGED`.
+  /// * [exact]: Like `exact` of `BanUser`, for `add` and `remove`.
   Future<GroupChange> updateGroup({
     required String group,
-    required GroupSettings settings,
+    GroupSettings? settings,
+    List<String> labels = const [],
+    bool? clearLabels,
+    List<String> add = const [],
+    List<String> remove = const [],
+    int? ifVersion,
+    bool? exact,
   }) => _call('update-group', {
     'group': group,
-    'settings': settings.toJson(),
+    if (settings case final value?) 'settings': value.toJson(),
+    if (labels.isNotEmpty) 'labels': labels,
+    if (clearLabels case final value?) 'clearLabels': value,
+    if (add.isNotEmpty) 'add': add,
+    if (remove.isNotEmpty) 'remove': remove,
+    if (ifVersion case final value?) 'ifVersion': value,
+    if (exact case final value?) 'exact': value,
   }, GroupChange.fromJson, hasEffects: true);
 
   /// Adds users, regardless of their privacy settings. Also approves their requests to join.

@@ -721,6 +721,9 @@ extension type const ErrorCode(String name) {
   /// The user has too many persistent MQTT sessions.
   static const tooManyMqttSessions = ErrorCode('TOO_MANY_MQTT_SESSIONS');
 
+  /// The group no longer has the version in `ifVersion`.
+  static const groupChanged = ErrorCode('GROUP_CHANGED');
+
   /// An API key with this name already exists.
   static const apiKeyExists = ErrorCode('API_KEY_EXISTS');
 

@@ -663,6 +663,7 @@ final class Group with Value {
     this.requests = const [],
     this.invitation,
     required this.version,
+    this.labels = const [],
   });
 
   /// Reads the JSON form of the server API.
@@ -677,6 +678,7 @@ final class Group with Value {
     requests: json['requests'] == null ? const [] : List.unmodifiable((json['requests'] as List<Object?>).map((e) => e as String)),
     invitation: json['invitation'] == null ? null : Invitation.fromJson(json['invitation'] as Json),
     version: json['version'] as int,
+    labels: json['labels'] == null ? const [] : List.unmodifiable((json['labels'] as List<Object?>).map((e) => e as String)),
   );
 
   /// Its name.
@@ -706,8 +708,12 @@ final class Group with Value {
   /// The current invitation. Only for a key that also has the scope `groups:write`.
   final Invitation? invitation;
 
-  /// The msgid of its newest change.
+  /// Grows with each change of its settings, members or labels, but not with messages. Without
+  /// labels, it is the msgid of the newest change.
   final int version;
+
+  /// Its labels, sorted. Only for an API key.
+  final List<String> labels;
 
   /// The JSON form of the server API.
   Json toJson() => {
@@ -721,6 +727,7 @@ final class Group with Value {
     if (requests.isNotEmpty) 'requests': requests,
     if (invitation case final value?) 'invitation': value.toJson(),
     'version': version,
+    if (labels.isNotEmpty) 'labels': labels,
   };
 
   @override
