@@ -77,7 +77,7 @@ import {
 } from '@ringset/raft'
 import type { Database, MeasuredStore } from '@ringset/raft/storage'
 import type { Router } from '@ringset/router'
-import { featureLevels, hasLevel, isDrainedReplica } from '@ringset/routing-table'
+import { featureLevels, hasLevel, isDrainedReplica, type TableView } from '@ringset/routing-table'
 import type { HookService } from '@ringset/services/adapters'
 import { GatewayLoads } from '@ringset/services/entry'
 import { type ForwardedProtocol, Forwarder } from '@ringset/services/foundation'
@@ -344,7 +344,10 @@ class RoleBuilder implements NodeRoles {
       replicaId,
       announceMs: config.arbiter.announceMs,
       transferLeaseMs: config.presence.transferLeaseMs,
-      limits: settings.derive(() => ({ searchMemoryBytes, ...routerLimits(config) })),
+      limits: settings.derive(() => ({
+        searchMemoryBytes,
+        ...routerLimits(config, () => this.#parts.keeper.view())
+      })),
       events: settings.derive(() => ({
         keepMs: config.events.keepMs,
         backlogMs: config.events.backlogMs,
@@ -462,7 +465,8 @@ class RoleBuilder implements NodeRoles {
           bodyBytes: limits.bodyBytes,
           editWindowMs: limits.editWindowMs,
           isolatesTenants: cluster.isolateTenants !== false,
-          policy: policyOf(this.#parts.config)
+          sharedBots: cluster.sharedBots,
+          policy: policyOf(this.#parts.config, () => this.#parts.keeper.view())
         })),
         times: settings.derive(() => ({
           ...defaultTransferTimes,
@@ -502,7 +506,10 @@ class RoleBuilder implements NodeRoles {
         setId: config.set,
         bodyLimitBytes: limits.bodyBytes,
         refusesUnknownUsers: refusesUnknownUsers(this.#parts.config),
-        hidesGroup: hidesGroup.bind(undefined, policyOf(this.#parts.config)),
+        hidesGroup: hidesGroup.bind(
+          undefined,
+          policyOf(this.#parts.config, () => this.#parts.keeper.view())
+        ),
         announceMs: arbiter.announceMs
       })),
       hook
@@ -634,7 +641,7 @@ class RoleBuilder implements NodeRoles {
   }
 }
 
-function routerLimits(config: ClusterConfig) {
+function routerLimits(config: ClusterConfig, view: () => TableView) {
   return {
     bodyBytes: config.limits.bodyBytes,
     editWindowMs: config.limits.editWindowMs,
@@ -646,7 +653,8 @@ function routerLimits(config: ClusterConfig) {
     refusesUnknownUsers: refusesUnknownUsers(config),
     hasTeamPresence: config.directory.presence === 'team',
     isolatesTenants: config.cluster.isolateTenants !== false,
-    policy: policyOf(config),
+    sharedBots: config.cluster.sharedBots,
+    policy: policyOf(config, view),
     storedBytesPerUser: config.limits.storedBytesPerUser,
     retention: config.retention,
     devices: config.devices,

@@ -7,7 +7,7 @@
  */
 
 import { RingsetError } from '@ringset/base'
-import { hasTenants, sameTenant, type Tenants } from '@ringset/routing-table'
+import { hasTenants, isSharedBot, sameTenant, type Tenants } from '@ringset/routing-table'
 import { type Action, actionRefusal, allows, type Policy } from '@ringset/routing-table/access'
 import { triedChange } from './packets/group-kinds.ts'
 import type { PayloadOf, RequestWith } from './packets/kinds.ts'
@@ -122,12 +122,19 @@ export function authorize(
   policy: Policy,
   table: Tenants | undefined,
   uid: string,
-  received: Packet
+  received: Packet,
+  sharedBots: readonly string[] = []
 ): Packet | RingsetError {
   const use = useOf(received)
-  const isIsolated = table !== undefined && hasTenants(table)
+  const isIsolated =
+    table !== undefined && hasTenants(table) && !isSharedBot(table, sharedBots, uid)
   const request = isIsolated
-    ? withinTenant(name => sameTenant(table, uid, name), received, use)
+    ? withinTenant(
+        name => sameTenant(table, uid, name),
+        other => isSharedBot(table, sharedBots, other),
+        received,
+        use
+      )
     : received
   if (request === undefined) return new RingsetError('OUTSIDE_TENANT')
   if (use === 'own' || use === 'read' || use === 'inspect' || use === 'other') return request
@@ -164,6 +171,7 @@ function isTestTraffic(uid: string, place: readonly string[], request: Packet): 
 /** Restricts a request to the user's tenant. Returns undefined if it must be refused. */
 function withinTenant(
   isOwn: (name: string) => boolean,
+  isShared: (uid: string) => boolean,
   received: Packet,
   use: Use
 ): Packet | undefined {
@@ -185,9 +193,11 @@ function withinTenant(
   if (received.kind === 'GROUP_CHANGE') {
     const { action, role, uids } = triedChange(received.payload)
     const admits = action === 'role' ? role === 'owner' : action === 'create' || action === 'add'
-    if (admits && !uids.every(isOwn)) return undefined
+    if (admits && !uids.every(uid => isOwn(uid) || isShared(uid))) return undefined
   }
-  return placeOf(received).every(isOwn) ? received : undefined
+  const place = placeOf(received)
+  const isPair = place.length === 2
+  return place.every(name => isOwn(name) || (isPair && isShared(name))) ? received : undefined
 }
 
 /** The room, the group or the two users that a packet names. A malformed name is refused later. */

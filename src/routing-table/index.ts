@@ -93,6 +93,7 @@ export {
   findTenant,
   hasTenants,
   isSeparatedTenant,
+  isSharedBot,
   noTenant,
   sameTenant,
   separatedIdRule,

@@ -89,6 +89,14 @@ export function sameTenant(table: Tenants, a: string, b: string): boolean {
   return tenantOf(a, table)?.prefix === tenantOf(b, table)?.prefix
 }
 
+/**
+ * Whether a user is one of `cluster.sharedBots`, which isolation exempts. A bot with a tenant never
+ * is, because that tenant's key controls it. Do not pass a group's name: any user could choose it.
+ */
+export function isSharedBot(table: Tenants, sharedBots: readonly string[], uid: string): boolean {
+  return sharedBots.includes(uid) && tenantOf(uid, table) === undefined
+}
+
 export function tenantUnknown(table: Tenants, id: string): RingsetError {
   const which = table.tenantSeparator === undefined ? '' : ' with slots'
   const text = `there is no tenant ${id}${which}; ${knownText(table)}`

@@ -41,6 +41,8 @@ export interface TransferLimits {
   readonly watchedSessions: number
   /** Whether users must stay within their tenants. */
   readonly isolatesTenants: boolean
+  /** The bots that serve all tenants. */
+  readonly sharedBots: readonly string[]
   /** What users may do. A change replaces the array. */
   readonly policy: Policy
 }
@@ -153,6 +155,7 @@ export const defaultTransferLimits: TransferLimits = {
    */
   watchedSessions: 32,
   isolatesTenants: false,
+  sharedBots: [],
   policy: openPolicy
 }
 

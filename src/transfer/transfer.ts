@@ -382,9 +382,9 @@ export class Transfer implements TransferRole {
   }
 
   #serve(connection: Connection, received: Packet): void {
-    const { isolatesTenants, policy } = this.#options.limits
+    const { isolatesTenants, policy, sharedBots } = this.#options.limits
     const table = isolatesTenants ? this.#env.table().table : undefined
-    const request = authorize(policy, table, connection.uid, received)
+    const request = authorize(policy, table, connection.uid, received, sharedBots)
     if (request instanceof RingsetError) this.#requests.fail(connection, received, request)
     else if (request.kind === 'REQUEST') this.handlers.serve(connection, request)
     else if (!this.#rooms.serve(connection, request)) this.#requests.serve(connection, request)

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import type { ClusterSample } from '../interface/cluster-control.ts'
-import { handlerProblems } from './handler-checks.ts'
+import type { Facts } from './check.ts'
+import { handlerChecks, handlerProblems } from './handler-checks.ts'
 
 const lost = (name: string, tenant: string) => {
   return { tenant, name, desired: 1, healthy: 0, missing: ['a'], restarts: 0 }
@@ -41,4 +42,20 @@ it('does not advise starting endpoints that fail their health checks', () => {
   expect(handlerProblems({ nodes, table } as unknown as ClusterSample)).toMatchObject([
     { code: 'HandlerStopped', remedy: expect.stringContaining('repair its endpoints') }
   ])
+})
+
+it("one tenant's missing instances are a warning, and those of all users are critical", () => {
+  const severitiesFor = (tenant: string) => {
+    const figures = {
+      tenant,
+      name: 'orders',
+      version: '1',
+      outcomes: { unavailable: 9 },
+      latencies: []
+    }
+    const transfers = [{ handlers: [], handlerFigures: [figures], handlerServices: [] }]
+    const facts = { nodes: [{ status: { transfers } }], table: {}, status: {} } as unknown as Facts
+    return handlerChecks.filter(check => check.find(facts).length > 0).map(one => one.severity)
+  }
+  expect([severitiesFor('acme'), severitiesFor('')]).toEqual([['warning'], ['critical']])
 })

@@ -29,6 +29,8 @@ const errorKinds = {
 /** A case of the check `code`. The subject is a handler or a service. */
 interface HandlerProblem extends Case {
   readonly code: string
+  /** True if the instances serve only one tenant. */
+  readonly isOfTenant?: boolean
 }
 
 const downRemedy =
@@ -108,7 +110,10 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const counts = new Tally()
   const ranked = [...problems, ...serviceProblems(sample)]
     .sort((a, b) => Number(b.code in errorKinds) - Number(a.code in errorKinds))
-    .map(({ tenant, ...problem }) => ({ problem, turn: counts.add(tenant, 1) }))
+    .map(({ tenant, ...problem }) => ({
+      problem: { ...problem, isOfTenant: tenant !== '' },
+      turn: counts.add(tenant, 1)
+    }))
   const shown = new Set(ranked.toSorted((a, b) => a.turn - b.turn).slice(0, problemsMax))
   return ranked.flatMap(one => (shown.has(one) ? one.problem : []))
 }
@@ -167,12 +172,16 @@ const instanceTexts = {
 /** Caches the problems, so that all checks share one pass over the handlers. */
 const problemsByFacts = new WeakMap<Facts, HandlerProblem[]>()
 
+const problemsIn = (facts: Facts): HandlerProblem[] =>
+  getOrInsert(problemsByFacts, facts, () => handlerProblems(facts))
+
+/** One tenant's own instances, or its revoked key, must not make the whole cluster unhealthy. */
+const isOnlyOfTenant = ({ code, isOfTenant }: HandlerProblem): boolean =>
+  isOfTenant === true && code in errorKinds
+
 function problems(code: string): Pick<CheckBody, 'find' | 'impact'> {
-  const find = (facts: Facts) => {
-    const all = problemsByFacts.get(facts) ?? handlerProblems(facts)
-    problemsByFacts.set(facts, all)
-    return all.filter(problem => problem.code === code)
-  }
+  const find = (facts: Facts) =>
+    problemsIn(facts).filter(problem => problem.code === code && !isOnlyOfTenant(problem))
   return code in errorKinds ? { find, impact: 'handlers' } : { find }
 }
 
@@ -212,6 +221,12 @@ export const handlerChecks = topic('handlers', {
     remedy:
       'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang',
     ...problems('HandlerSaturated')
+  },
+  TenantHandlerFailing: {
+    severity: 'warning',
+    alertMinutes: 2,
+    remedy: 'tell the tenant, whose own instances are missing, failing or busy',
+    find: facts => problemsIn(facts).filter(isOnlyOfTenant)
   },
   HandlerDegraded: {
     severity: 'warning',

@@ -298,7 +298,7 @@ export class IncomingWebhooks {
 
   async #requireAdmin(uid: string, group: string): Promise<void> {
     if (this.#isSeparated(uid, group)) throw new RingsetError('OUTSIDE_TENANT')
-    requireAction(this.#context.config, 'manage', group)
+    requireAction(this.#context.config, 'manage', group, this.#context.table)
     const role = (await this.#context.asUser(uid).roleIn(group)) ?? 'member'
     if (role === 'member')
       throw new RingsetError('FORBIDDEN', 'only a group admin can manage webhooks')

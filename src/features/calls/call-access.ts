@@ -70,7 +70,7 @@ export class CallAccess {
       if (group?.state === 'member' && !group.dissolved) return group.version
       throw new RingsetError('NOT_MEMBER')
     }
-    if (kind === 'stream') requireAction(config, 'join', owner)
+    if (kind === 'stream') requireAction(config, 'join', owner, table)
     const isAllowed =
       kind === 'stream'
         ? !(await asBackend().roomInfo(owner)).banned.includes(uid)
@@ -83,7 +83,7 @@ export class CallAccess {
   async checkMember(uid: string, place: CallTarget): Promise<void> {
     const { config, asBackend } = this.#context
     await this.checkReader(uid, place)
-    if (place.kind === 'stream') requireAction(config, 'send', place.owner)
+    if (place.kind === 'stream') requireAction(config, 'send', place.owner, this.#context.table)
     if (place.kind !== 'stream') {
       await this.#context.asUser(uid).check(place.id)
     } else if (

@@ -133,10 +133,12 @@ function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): v
   const lockout = isDeployment(file) && proxyLockout(config, next)
   if (lockout) faults.push(lockout)
   // A node of the previous release would ignore the whole setting, and so allow everything.
-  const isNew = ({ allow, formerMembers }: Policy[number]) =>
-    formerMembers || allow.includes('delete')
+  const isNew = ({ allow, formerMembers, tenantPrefixOf }: Policy[number]) =>
+    formerMembers || tenantPrefixOf || allow.includes('delete')
   if (!hasLevel(keeper.view().table, featureLevels.formerMembers) && policyOf(next).some(isNew)) {
-    faults.push('`formerMembers` and the action `delete` need `ringset upgrade --finalize`')
+    faults.push(
+      '`formerMembers`, `perTenant` and the action `delete` need `ringset upgrade --finalize`'
+    )
   }
   for (const name of isDeployment(file) ? changedFields(config, next) : []) {
     if (name === 'entry.publicUrl' && next.entry.publicUrl !== file.entry.publicUrl) {

@@ -7,7 +7,8 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     origins: 'Allowed origins',
     proxyProtocolFrom: 'Load balancers with the PROXY protocol',
     rebalanceConnections: 'Rebalance connections',
-    relays: 'Relays'
+    relays: 'Relays',
+    sharedBots: 'Bots for all tenants'
   },
   entry: {
     publicUrl: 'Public address',

@@ -33,6 +33,8 @@ export interface RouterLimits {
   readonly hasTeamPresence: boolean
   /** Whether users can reach only the users, groups and rooms of their own tenant. */
   readonly isolatesTenants: boolean
+  /** The bots that serve all tenants. */
+  readonly sharedBots: readonly string[]
   /** The namespaces, which decide what former members may read. */
   readonly policy: Policy
   /** The maximum total size of one user's stored messages. 0 means no limit. */
@@ -111,6 +113,7 @@ export const defaultRouterLimits: RouterLimits = {
   refusesUnknownUsers: false,
   hasTeamPresence: false,
   isolatesTenants: false,
+  sharedBots: [],
   policy: openPolicy,
   storedBytesPerUser: 0,
   retention: {

@@ -27,6 +27,8 @@ export type Action = (typeof actions)[number]
 export interface Rule {
   /** In the form of `foldPrefix`. Empty for the default rule. */
   readonly prefix: string
+  /** If set, `prefix` follows the prefix of a name's tenant, which this function returns. */
+  readonly tenantPrefixOf?: ((name: string) => string) | undefined
   readonly allow: readonly Action[]
   /** How a refusal names the rule. */
   readonly name: string
@@ -58,7 +60,15 @@ export const foldPrefix = (text: string): string => foldName(text).replaceAll('Ï
 /** @param name a group or a room; empty for a direct session, `find` and `profile`. */
 function ruleFor(policy: Policy, name: string): Rule {
   const folded = policy.length === 1 ? '' : foldPrefix(name)
-  return policy.find(({ prefix }) => folded.startsWith(prefix))!
+  const whole = policy.find(rule => !rule.tenantPrefixOf && folded.startsWith(rule.prefix))!
+  const own =
+    name === '' ? undefined : policy.find(rule => rule.tenantPrefixOf)?.tenantPrefixOf?.(name)
+  if (own === undefined) return whole
+  const rest = foldPrefix(name.slice(own.length))
+  const relative = policy.find(rule => rule.tenantPrefixOf && rest.startsWith(rule.prefix))
+  // The rule that covers more of the name decides, so one tenant can have an exception.
+  const length = relative ? foldPrefix(own).length + relative.prefix.length : 0
+  return length > whole.prefix.length ? relative! : whole
 }
 
 export function allows(policy: Policy, action: Action, name: string): boolean {
@@ -74,10 +84,10 @@ export function formerAccess(
   table: Pick<RoutingTable, 'level' | 'olderNamespaces'>,
   name: string
 ): 'keep' | 'nothing' | 'auto' {
-  const { prefix, formerMembers } = ruleFor(policy, name)
+  const { prefix, formerMembers, tenantPrefixOf } = ruleFor(policy, name)
   if (formerMembers !== undefined) return formerMembers
   if (prefix === '' || !hasLevel(table, featureLevels.formerMembers)) return 'auto'
-  return table.olderNamespaces?.includes(prefix) ? 'auto' : 'nothing'
+  return !tenantPrefixOf && table.olderNamespaces?.includes(prefix) ? 'auto' : 'nothing'
 }
 
 /** Returns an error that names the action and the rule, unless the policy allows the action. */

@@ -242,7 +242,9 @@ export class UserCaller extends KeyCaller {
   override owns(name: string): boolean {
     const { config, directory } = this.limits.context
     return (
-      !config.cluster.isolateTenants || directory.prefixOf(name) === directory.prefixOf(this.name)
+      !config.cluster.isolateTenants ||
+      directory.isSharedBot(this.name) ||
+      directory.prefixOf(name) === directory.prefixOf(this.name)
     )
   }
 

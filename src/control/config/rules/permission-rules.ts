@@ -7,7 +7,9 @@ const admitting: readonly Action[] = ['create', 'join', 'manage']
 /** Rules for the `permissions` section, by name. */
 export const permissionRules: Readonly<Record<string, Rule>> = {
   'namespace-prefix-unique': ({ permissions }, report) => {
-    const prefixes = permissions.namespaces.map(({ prefix }) => foldPrefix(prefix))
+    const prefixes = permissions.namespaces.map(
+      ({ prefix, perTenant = false }) => `${perTenant} ${foldPrefix(prefix)}`
+    )
     for (const [i, prefix] of prefixes.entries()) {
       if (prefixes.indexOf(prefix) === i) continue
       report(['permissions', 'namespaces', i, 'prefix'], 'is already used')

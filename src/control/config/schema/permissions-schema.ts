@@ -1,4 +1,5 @@
-import { RingsetError } from '@ringset/base'
+import { assert, RingsetError } from '@ringset/base'
+import { type TableView, tenantOf } from '@ringset/routing-table'
 import {
   type Action,
   actionRefusal,
@@ -18,8 +19,13 @@ const allowed: FieldNote = {
 const namespace = z.strictObject({
   prefix: prefix(64, {
     about:
-      "The beginning of the names of a namespace's groups and rooms, including any tenant prefix. Case is ignored, and the longest prefix decides.",
+      "The beginning of the names of a namespace's groups and rooms, including any tenant prefix unless `perTenant` is set. Case is ignored, and the longest prefix decides.",
     tradeOff: 'Groups that users have already created under the prefix keep their members.'
+  }),
+  perTenant: withNote(z.boolean().optional(), {
+    about:
+      'Whether `prefix` follows the prefix of each tenant, so that `case-` covers `acme/case-7` and `beta/case-9`.',
+    tradeOff: 'It also covers the names without a tenant that begin with `prefix`.'
   }),
   allow: z
     .array(withNote(z.enum(actions).exclude(['find', 'profile']), allowed))
@@ -62,11 +68,19 @@ function defaultOf({ permissions, entry }: PolicyConfig): [readonly Action[], st
   return [allActions.filter(action => action !== 'find'), ' with entry.signIn: none']
 }
 
-export function policyOf(config: PolicyConfig): Policy {
+/**
+ * @param view gives the routing table. Without it, the policy can decide about no group or room.
+ */
+export function policyOf(config: PolicyConfig, view?: () => Pick<TableView, 'table'>): Policy {
+  const tenantPrefixOf = (name: string): string => {
+    assert(view !== undefined, 'a policy for groups and rooms has the routing table')
+    return tenantOf(name, view().table)?.prefix ?? ''
+  }
   const [allow, reason] = defaultOf(config)
   const found: Action[] = config.directory.search === true ? ['find'] : []
-  const namespaces = config.permissions.namespaces.map(({ prefix, ...rule }) => ({
+  const namespaces = config.permissions.namespaces.map(({ prefix, perTenant, ...rule }) => ({
     prefix: foldPrefix(prefix),
+    ...(perTenant && { tenantPrefixOf }),
     ...rule,
     name: `the namespace "${prefix}"`
   }))
@@ -80,8 +94,13 @@ export function policyOf(config: PolicyConfig): Policy {
  * Throws FORBIDDEN unless users may take an action that is not a request to a set.
  * @param name a group or a room.
  */
-export function requireAction(config: PolicyConfig, action: Action, name: string): void {
-  const refusal = actionRefusal(policyOf(config), action, name)
+export function requireAction(
+  config: PolicyConfig,
+  action: Action,
+  name: string,
+  view?: Parameters<typeof policyOf>[1]
+): void {
+  const refusal = actionRefusal(policyOf(config, view), action, name)
   if (refusal !== undefined) throw refusal
 }
 

@@ -104,6 +104,19 @@ export const cluster = z.strictObject({
     tradeOff: "Group and room names must then start with the tenant's prefix.",
     isSettable: true
   }),
+  sharedBots: listOf(
+    z
+      .string()
+      .max(64)
+      .regex(/.:bot$/, 'must be the uid of a bot'),
+    64,
+    {
+      about:
+        'A bot without a tenant that [serves all tenants](../operate/tenants.md#rules-for-all-tenants): it can be in their groups, and talk to their users.',
+      tradeOff: "Its program must keep each tenant's data from the others.",
+      isSettable: true
+    }
+  ),
   rebalanceConnections: yesOrNo(true, {
     about:
       'Whether gateways [move connections](../operate/operations.md#connections-return-to-balance) to even out their load after a restart, a failure or a new gateway.',

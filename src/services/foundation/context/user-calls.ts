@@ -142,7 +142,12 @@ export class UserCalls {
     await backend.request(parts.routingKey, 'APPEND_CHECK', message).catch(error => {
       // This request bypasses the logic, which would conceal a missing group.
       const isHidden = error instanceof RingsetError && revealsGroup(error)
-      throw isHidden && hidesGroup(policyOf(config), uid, session)
+      throw isHidden &&
+        hidesGroup(
+          policyOf(config, () => this.#gateway.ports.env.table()),
+          uid,
+          session
+        )
         ? new RingsetError('NOT_MEMBER', undefined, error.facts)
         : error
     })

@@ -99,7 +99,13 @@ export class UserGateway {
     // A webhook's uid can predate the tenant of the member for whom it posts.
     const actor = (given.kind === 'APPEND' && given.payload.header?.onBehalfOf) || uid
     const tenants = config.cluster.isolateTenants ? table : undefined
-    const request = authorize(policyOf(config), tenants, actor, given)
+    const request = authorize(
+      policyOf(config, () => env.table()),
+      tenants,
+      actor,
+      given,
+      config.cluster.sharedBots
+    )
     if (request instanceof RingsetError) throw request
     const lookup = backend.request(uid, 'LOOKUP', { uids: [uid] })
     // While the set is down, it is unknown whether the user is a guest. Allow only requests that

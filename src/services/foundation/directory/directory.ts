@@ -5,6 +5,7 @@ import { nameWords, type Profile, type ProfileChange } from '@ringset/protocol/f
 import { directoryRecords, type StoredProfile } from '@ringset/protocol/records'
 import {
   findTenant,
+  isSharedBot,
   noTenant,
   type TenantSplit,
   type Tenants,
@@ -56,7 +57,10 @@ const retiredHandlePrefix = 'deleted.'
 export interface DirectoryOptions {
   readonly records: Records
   /** The live settings, which are updated in place. */
-  readonly cluster: { readonly isolateTenants: boolean | 'auto' }
+  readonly cluster: {
+    readonly isolateTenants: boolean | 'auto'
+    readonly sharedBots?: readonly string[]
+  }
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
   tenants(): Tenants | undefined
@@ -120,7 +124,7 @@ export class Directory {
       records: options.records,
       store: this.#store,
       era,
-      prefixes: () => this.#tenants().map(({ prefix }) => prefix)
+      prefixes: () => this.#tenants().tenants.map(({ prefix }) => prefix)
     })
     options.records.onErase(uid => this.remove(uid))
     this.#wanted = options.records.collection(directoryRecords.wantedHandle)
@@ -132,6 +136,11 @@ export class Directory {
   /** The prefix of a user's tenant; empty without a tenant. Throws NO_TABLE. */
   prefixOf(uid: string): string {
     return tenantOf(uid, this.#tenants())?.prefix ?? ''
+  }
+
+  /** Whether a user is a bot that serves all tenants. Throws NO_TABLE. */
+  isSharedBot(uid: string): boolean {
+    return isSharedBot(this.#tenants(), this.#options.cluster.sharedBots ?? [], uid)
   }
 
   /** Returns a user's name for server-generated text, falling back to the uid. Never rejects. */
@@ -447,7 +456,8 @@ export class Directory {
   async #maySee(viewer: Viewer, uid: string, isConfined = false): Promise<boolean> {
     if (!isUid(uid)) return false
     if (viewer === undefined) return true
-    if (this.#isIsolated(viewer) && this.prefixOf(uid) !== this.prefixOf(viewer)) return false
+    const isForeign = this.#isIsolated(viewer) && this.prefixOf(uid) !== this.prefixOf(viewer)
+    if (isForeign && !this.isSharedBot(viewer) && !this.isSharedBot(uid)) return false
     return await this.#options.isVisible(viewer, uid, isConfined)
   }
 

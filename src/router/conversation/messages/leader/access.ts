@@ -5,7 +5,7 @@
 
 import { isBotUid, isGroup, namesOfSession, readersOf, readSession } from '@ringset/protocol'
 import type { Packet } from '@ringset/protocol/packets'
-import { sameTenant } from '@ringset/routing-table'
+import { isSharedBot, sameTenant } from '@ringset/routing-table'
 import { exclusionOf } from '#conversation/groups/state/group-rules.ts'
 import type { Host } from '#conversation/host.ts'
 import type { SessionRow } from '#kernel/state/sessions/sessions.ts'
@@ -53,5 +53,8 @@ export function isSeparated(host: Host, uid: string, name: string): boolean {
 }
 
 function isForeign(host: Host, uid: string, session: string): boolean {
-  return namesOfSession(session).some(name => isSeparated(host, uid, name))
+  const names = namesOfSession(session)
+  if (!names.some(name => isSeparated(host, uid, name))) return false
+  const users = isGroup(session) ? [uid] : names
+  return !users.some(user => isSharedBot(host.env.table().table!, host.limits.sharedBots, user))
 }
