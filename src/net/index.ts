@@ -37,6 +37,7 @@ export {
   authorityId,
   type Credential,
   type CredentialRole,
+  confinedUnit,
   credentialRoles,
   type Identity,
   type KeyCredential,

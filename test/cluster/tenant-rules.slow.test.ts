@@ -1,6 +1,8 @@
 /* Rules that are written once for all tenants, and back ends that are confined to one. */
 
+import { p2pSession } from '@ringset/protocol'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { CommandLine } from '../support/command-line.ts'
 import { type OneNode, startOneNode } from '../support/one-node.ts'
 
 const bot = 'helper:bot'
@@ -85,4 +87,80 @@ it('a shared bot serves two tenants, which still cannot meet', async () => {
     kim.history({ group: bot })
   ]
   expect(await Promise.all(attempts.map(codeOf))).toEqual(Array(4).fill('OUTSIDE_TENANT'))
+})
+
+async function confinedClient(name: string, ...limits: string[]) {
+  const cli = new CommandLine(node.test.directory, node.test.directory)
+  await cli.json('deploy', 'pki', 'issue', 'backend', name, ...limits)
+  // A renewal must keep the limits.
+  const renewed = await cli.json<{ credentials: { file: string }[] }>(
+    'deploy',
+    'pki',
+    'renew',
+    name
+  )
+  return node.test.logicClient({
+    credential: undefined,
+    credentialFile: renewed.credentials[0]!.file,
+    deadlineMs: 5_000
+  })
+}
+
+/** The outcome of each kind of call, for the names with a prefix. */
+async function outcomesOf(client: Awaited<ReturnType<typeof confinedClient>>, prefix: string) {
+  const [uid, to, group, room] = ['lea', 'max', 'deal', 'hall'].map(name => prefix + name) as [
+    string,
+    string,
+    string,
+    string
+  ]
+  const session = p2pSession(uid, to)
+  const calls = {
+    append: () => client.append({ uid, to, body: 'hello' }),
+    sequence: () => client.sequence(`${prefix}orders`),
+    history: () => client.history(uid, { session }, 1, 10),
+    latest: () =>
+      client.latest([session]).then(([one]) => one!.error && Promise.reject(one!.error)),
+    search: () => client.search(uid, 'hello'),
+    create: () => client.group(group).create({ members: [uid, to] }),
+    members: () => client.group(group).members(),
+    publish: () => client.publish({ room, uid, body: 'hello' }),
+    roomInfo: () => client.roomInfo(room),
+    storage: () => client.storage(uid),
+    kick: () => client.kick(uid)
+  }
+  const found: Record<string, string> = {}
+  for (const [name, call] of Object.entries(calls)) found[name] = await codeOf(call())
+  return found
+}
+
+const allAre = (outcomes: Record<string, string>): string[] => [...new Set(Object.values(outcomes))]
+
+it('a back end with a tenant reaches only its names, and stops with it', async () => {
+  const client = await confinedClient('of-acme', '--tenant', 'acme')
+  expect(allAre(await outcomesOf(client, 'acme/'))).toEqual(['ok'])
+  for (const prefix of ['beta/', 'old-', '', 'acme'])
+    expect(allAre(await outcomesOf(client, prefix)), prefix).toEqual(['OUTSIDE_TENANT'])
+  expect(await codeOf(client.append({ uid: 'acme/lea', to: 'beta/max', body: 'a' }))).toBe(
+    'OUTSIDE_TENANT'
+  )
+  expect(await codeOf(client.group('acme/deal').add(['beta/max']))).toBe('OUTSIDE_TENANT')
+  expect(await codeOf(client.eraseUser('acme/lea'))).toBe('SCOPE_MISSING')
+
+  await api().sendMessage({ from: 'beta/max', to: 'acme/lea', text: 'zebra' })
+  expect((await client.search('acme/lea', 'zebra')).messages).toEqual([])
+  await api().banUser({ uid: 'acme/max' })
+  expect(await codeOf(client.unban('acme/max'))).toBe('BANNED_BY_OPERATOR')
+  await api().suspendTenant({ tenant: 'acme' })
+  expect(await codeOf(client.storage('acme/lea'))).toBe('TENANT_SUSPENDED')
+  await api().resumeTenant({ tenant: 'acme' })
+})
+
+it('a back end with scopes makes only their calls', async () => {
+  const client = await confinedClient('writer', '--scope', 'messages:write,rooms:read')
+  const outcomes = Object.entries(await outcomesOf(client, 'beta/'))
+  const allowed = outcomes.flatMap(([name, code]) =>
+    code === 'SCOPE_MISSING' ? [] : `${name} ${code}`
+  )
+  expect(allowed).toEqual(['append ok', 'sequence ok', 'roomInfo ok'])
 })

@@ -31,13 +31,20 @@ import {
   withData,
   withExample,
   withFoundData,
-  withJson
+  withJson,
+  wordList
 } from '@ringset/operations/cli'
 import { note, print, printJson, tableLines, withProgram } from '@ringset/operations/terminal'
+import { clientScopes } from '@ringset/protocol/server'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 
 type PkiOptions = DataOptions & JsonOptions
-type IssueOptions = PkiOptions & { readonly days?: number; readonly host?: readonly string[] }
+type IssueOptions = PkiOptions & {
+  readonly days?: number
+  readonly host?: readonly string[]
+  readonly tenant?: string
+  readonly scope?: readonly string[]
+}
 type RotateOptions = ClusterOptions & { readonly force?: true }
 
 /** How long to wait for all nodes to reload changed files. */
@@ -47,7 +54,7 @@ const reloadWaitMs = 6_000
  * @json deploy pki init: as `deploy pki show`
  * @json deploy pki issue, deploy pki renew: `{ credentials }`
  * @json deploy pki show: `{ ca, secret, credentials: [{ role, name, file, hosts, issuer, trusts,
- * expires }] }`
+ * expires }] }`; a confined back end also has `tenant` and `scopes`
  * @json deploy pki rotate: `{ key, step, current, next, previous, files }`
  */
 export function configurePki(command: Command): void {
@@ -71,6 +78,12 @@ export function configurePki(command: Command): void {
     .argument('<name>', 'id of the node, or a name for the logs', subjectName)
     .option('--host <host...>', 'names and addresses of a node, for standard gRPC tools', host)
     .option('--days <n>', `lifetime (default: ${defaultDays})`, days)
+    .option(
+      '--tenant <id>',
+      'confine a back end to the users, groups and rooms of a tenant',
+      tenantId
+    )
+    .option('--scope <scopes>', `confine a back end to some of: ${clientScopes.join(', ')}`, scopes)
     .action(issue)
   add(
     'renew [name...]',
@@ -94,6 +107,15 @@ export function configurePki(command: Command): void {
 
 const subjectName = matching(/^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$/, '1 to 63 letters, digits, - or _')
 
+const tenantId = matching(/^[\w.-]{1,64}$/, 'the id of a tenant')
+
+function scopes(text: string, before: readonly string[] = []): string[] {
+  const given = wordList(text).flatMap(scope => (scope === 'all' ? clientScopes : scope))
+  if (given.length > 0 && given.every(scope => clientScopes.some(one => one === scope)))
+    return [...new Set([...before, ...given])]
+  throw new InvalidArgumentError(`It must be all, or some of: ${clientScopes.join(', ')}.`)
+}
+
 function host(text: string, before: readonly string[] = []): string[] {
   if (/^[A-Za-z0-9._:-]{1,240}$/.test(text)) return [...before, text]
   throw new InvalidArgumentError('It must be a host name or an IP address.')
@@ -114,7 +136,14 @@ async function init(options: PkiOptions & { readonly config?: string }): Promise
 }
 
 async function issue(role: CredentialRole, name: string, options: IssueOptions): Promise<void> {
-  const subject = { role, name, hosts: options.host ?? [] }
+  const { tenant, scope } = options
+  const isConfined = (tenant ?? scope) !== undefined
+  if (isConfined && role !== 'backend')
+    throw new RingsetError('USAGE', '--tenant and --scope apply only to the role backend')
+  const confinement = isConfined
+    ? { tenant: tenant ?? '', scopes: scope ?? clientScopes }
+    : undefined
+  const subject = { role, name, hosts: options.host ?? [], confinement }
   printCredentials([await new Pki(options.data).issue(subject, options.days)], options)
 }
 
@@ -166,6 +195,7 @@ function credentialView(credential: StoredCredential) {
     name,
     file: path,
     hosts: hostsOf(credential),
+    ...credential.confinement,
     issuer: authorityId(issuer),
     trusts: authorities.map(authorityId),
     expires: new Date(expiresAtMs).toISOString()
@@ -178,8 +208,14 @@ function printCredentials(credentials: readonly StoredCredential[], { json }: Js
     printJson({ credentials: views })
     return
   }
-  const rows = views.map(({ role, name, expires, issuer, file }) => {
-    return [role, name, expires.slice(0, 10), issuer, shortPath(file)]
+  const rows = views.map(({ role, name, expires, issuer, file, tenant, scopes }) => {
+    return [
+      scopes ? `${role} (${tenant || 'some scopes'})` : role,
+      name,
+      expires.slice(0, 10),
+      issuer,
+      shortPath(file)
+    ]
   })
   for (const line of tableLines(['role', 'name', 'until', 'ca', 'file'], rows)) print(line)
 }

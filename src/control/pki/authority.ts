@@ -6,7 +6,7 @@ import 'reflect-metadata'
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto'
 import { isIP } from 'node:net'
 import * as x509 from '@peculiar/x509'
-import { type Identity, nodeServerName } from '@ringset/net'
+import { confinedUnit, type Identity, nodeServerName } from '@ringset/net'
 
 /** A certificate and its private key, in PEM format. */
 export interface KeyPair {
@@ -47,7 +47,7 @@ export async function createAuthority(): Promise<KeyPair> {
  */
 export async function issueCertificate(
   authority: KeyPair,
-  { role, name, hosts = [] }: Subject,
+  { role, name, hosts = [], confinement }: Subject,
   days: number
 ): Promise<KeyPair> {
   const issuer = new x509.X509Certificate(authority.certificate)
@@ -61,7 +61,12 @@ export async function issueCertificate(
   }))
   const certificate = await x509.X509CertificateGenerator.create({
     ...validity(days),
-    subject: [{ OU: [role] }, { CN: [name] }],
+    subject: [
+      { OU: [confinement ? confinedUnit : role] },
+      { CN: [name] },
+      ...(confinement?.tenant ? [{ O: [confinement.tenant] }] : []),
+      ...(confinement?.scopes ?? []).map(scope => ({ DC: [scope] }))
+    ],
     issuer: issuer.subjectName,
     signingAlgorithm: algorithm,
     publicKey: keys.publicKey,

@@ -106,7 +106,8 @@ export class Pki {
    * @param days the new lifetime. Defaults to the old certificate's lifetime.
    */
   renew(old: StoredCredential, days = lifetimeDays(old)): Promise<StoredCredential> {
-    return this.issue({ role: old.role, name: old.name, hosts: hostsOf(old) }, days, old.path)
+    const { role, name, confinement } = old
+    return this.issue({ role, name, confinement, hosts: hostsOf(old) }, days, old.path)
   }
 
   /** The files of all credentials in the folder. */

@@ -16,7 +16,7 @@ import {
   packet,
   requestsWith
 } from '@ringset/protocol/packets'
-import { mayUseRecord } from '@ringset/protocol/server'
+import { confine, mayUseRecord } from '@ringset/protocol/server'
 import type { TableKeeper } from '@ringset/routing-table'
 import { isDelta } from '@ringset/routing-table/codec'
 import type { TableArrival } from './hop-trace.ts'
@@ -86,8 +86,19 @@ export class PeerReceiver {
       this.#refuse(process, link, frame, 'FORBIDDEN')
     } else if (!this.#isForLink(process, link, frame)) {
       if (received.kind === 'OFFER' && !link.trusted) link.isInstance = true
-      this.#deliver(process, link, frame)
+      const allowed = this.#confined(link, received)
+      if (typeof allowed === 'string') this.#refuse(process, link, frame, allowed)
+      else
+        this.#deliver(process, link, allowed === received ? frame : { ...frame, packet: allowed })
     }
+  }
+
+  /** Applies the tenant and the scopes in a logic client's certificate. */
+  #confined({ peer }: PeerLink, received: Packet): Packet | ErrorCode {
+    if (peer?.role !== 'backend' || peer.confinement === undefined) return received
+    // An offer has its own API key, which the gateway checks.
+    if (received.kind === 'OFFER' || instanceKinds.has(received.kind)) return received
+    return confine(peer.confinement, this.#context.keeper.view().table, received)
   }
 
   /**

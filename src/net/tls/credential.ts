@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { RingsetError } from '@ringset/base'
+import type { Confinement } from '@ringset/protocol/server'
 import { keyExchangeGroups } from '../key-exchange.ts'
 
 /**
@@ -23,7 +24,15 @@ export interface Identity {
   readonly role: CredentialRole
   /** The common name (CN). For a node, this is its id. */
   readonly name: string
+  /** Only for a `backend`. Without it, the back end may use the data of all users. */
+  readonly confinement?: Confinement | undefined
 }
+
+/**
+ * The OU of a confined back end, whose tenant is its O, and whose scopes are its DCs. A node that
+ * does not know these limits does not know this OU either, and refuses the certificate.
+ */
+export const confinedUnit = 'confined-backend'
 
 /** The authenticated peer of a link. An `instance` uses an API key, whose hash is its `name`. */
 export type Principal = Identity | { readonly role: 'instance'; readonly name: string }
@@ -129,7 +138,9 @@ export function pemBlocks(text: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): s
 /** Returns the certificate's role and name, or undefined if it is not a ringset credential. */
 export function identityOf(certificate: X509Certificate): Identity | undefined {
   // An attribute that occurs more than once is returned as an array.
-  const { OU: unit, CN: name } = certificate.toLegacyObject().subject ?? {}
+  const { OU: unit, CN: name, O: tenant = '', DC = [] } = certificate.toLegacyObject().subject ?? {}
+  if (unit === confinedUnit && typeof name === 'string' && typeof tenant === 'string')
+    return { role: 'backend', name, confinement: { tenant, scopes: [DC].flat() } }
   const role = credentialRoles.find(role => role === unit)
   return role === undefined || typeof name !== 'string' ? undefined : { role, name }
 }
