@@ -6,15 +6,18 @@ import { deviceOperations } from './devices.ts'
 import { maintenanceOperations } from './maintenance.ts'
 import type { Operation } from './operation.ts'
 import { searchOperations } from './searches.ts'
+import { fewTenantOperations, manyTenantOperations } from './tenants.ts'
 
 /** All operations, in the order in which they run on one cluster. */
 export const operations: readonly Operation[] = [
+  ...fewTenantOperations,
   ...apiOperations,
   ...clientOperations,
   ...bulkOperations,
   ...deviceOperations,
   ...applicationOperations,
   ...searchOperations,
+  ...manyTenantOperations,
   ...maintenanceOperations
 ]
 

@@ -40,6 +40,7 @@ describe('the examples', () => {
       'drill-backend.py',
       'drill-users.mjs',
       'echo-bot.ts',
+      'help-desk.mjs',
       'http',
       'llm-bot.ts',
       'load.ts',
