@@ -20,6 +20,8 @@ export {
   withoutReferencesFrom,
   workOfDecoding
 } from '../content/content.ts'
+/** @public The SDK publishes these. */
+export type { FieldValue, Thumbnail } from '../content/content-types.ts'
 export {
   type Attachment,
   type Body,
@@ -29,8 +31,6 @@ export {
   type MediaDetails,
   type MessageType
 } from '../content/content-types.ts'
-/** @public The SDK publishes these. */
-export type { FieldValue, Thumbnail } from '../content/content-types.ts'
 export { checkMessage, messageTypes } from '../content/message-check.ts'
 export { sentTypes, textOf, typeName, typeNumbers, typeOf } from '../content/message-types.ts'
 export {
