@@ -522,7 +522,7 @@ const homes = {
   'any-ascii': ['services/foundation/directory'],
   uqr: ['web/chat'],
   'openid-client': ['services/foundation/accounts'],
-  htmlparser2: ['features/link-previews'],
+  htmlparser2: ['features/link-previews', 'net'],
   '@exodus/bytes': ['net', 'features/link-previews'],
   'web-push': ['features/push'],
   zod: [
