@@ -177,6 +177,9 @@ async function invite(story: TeamStory): Promise<void> {
   const preview = ann.page.getByRole('region', { name: '1 person will be invited' })
   await preview.getByText('hal@example.org Hill, Hal').waitFor()
   await preview.getByText('left out: No Address').waitFor()
+  await ann.page.getByLabel(field).fill('Manager email,Employee email\nboss@x.org,eve@x.org')
+  await ann.page.getByLabel('Which column').selectOption('Employee email')
+  await preview.getByText('eve@x.org', { exact: true }).waitFor()
   await submit(ann, 'Invite', {
     [field]: 'Bob Berg <bob@example.com>, cid@example.com\nDora Dahl <dora>; ann'
   })

@@ -20,7 +20,34 @@ it.for<[string, string[], string[]?]>([
   ['ann@x.org\nNo Address\nann@', ['ann@x.org|'], ['No Address', 'ann@']],
   ['Ann,Lee,ann@x.org,Sales\r\nHal,Hill,hal@x.org,IT\r\n', two],
   ['1;Ann Lee;Sales;ann@x.org\n2;Hal Hill;it;hal@x.org', two],
-  ['ann@x.org\tAnn Lee\tboss@x.org\nhal@x.org\tHal Hill\tboss@x.org', two],
+  ['ann@x.org\tAnn Lee\tsales\nHal Hill <hal@x.org>\tHal Hill\tsupport', two],
+  ['Ann Lee,ann@x.org,sales\nHal Hill,Hal Hill <hal@x.org>,support', two],
+  [
+    'Ann Lee\tann@x.org\tsales\nBob\tb@x.org; c@x.org\tsupport\nEve\tnone\tlegal',
+    [two[0]!],
+    ['Bob, b@x.org; c@x.org, support', 'Eve, none, legal']
+  ],
+  [
+    'Ann Lee,ann@x.org,sales\nBob,"b@x.org, c@x.org",support',
+    [two[0]!],
+    ['Bob, b@x.org, c@x.org, support']
+  ],
+  ['c@x.org\td@x.org', ['c@x.org|', 'd@x.org|']],
+  ...['Mail', 'mail', 'E-Mail-Adressen', 'Emails:', 'Teilnehmer'].map(
+    (title): [string, string[], string[]] => [`${title}\nbo@x.org`, ['bo@x.org|'], [title]]
+  ),
+  ['Mail', [], ['Mail']],
+  ['bob\nann@x.org', ['bob|', 'ann@x.org|']],
+  ...['1. ', '12) ', '(3) ', '- ', '* ', '• ', '- [ ] ', 'To: ', '1.\t'].map(
+    (marker): [string, string[]] => [`${marker}bo@x.org`, ['bo@x.org|']]
+  ),
+  ['1.bo@x.org', ['1.bo@x.org|']],
+  ['Dr. bo@x.org', ['bo@x.org|Dr.']],
+  ['bo@x.org.\nann@x..org', ['bo@x.org|'], ['ann@x..org']],
+  ["'Ann Lee' <ann@x.org>; “Hal Hill” <hal@x.org>", two],
+  ["'c@x.org'; \"'Ann Lee'\" <ann@x.org>", ['c@x.org|', two[0]!]],
+  ["Pat O'Neil <o'neil@x.org>", ["o'neil@x.org|Pat O'Neil"]],
+  ['\ufeff"Name";"Mail"\r\n"Ann Lee";"ann@x.org"\r\n;\r\n', [two[0]!], ['Name, Mail']],
   ['Ann Lee,ann@x.org,sales', ['ann@x.org|Ann Lee']],
   ['Email\nann@x.org', ['ann@x.org|'], ['Email']],
   ['username,name\nann,Ann Lee', ['ann|Ann Lee'], ['username, name']],
@@ -34,4 +61,31 @@ it.for<[string, string[], string[]?]>([
   const read = inviteesOf(text)
   expect(read.people.map(({ user, name }) => `${user}|${name}`)).toEqual(people)
   expect(read.skipped).toEqual(skipped)
+})
+
+it.for<[string, string[]]>([
+  ['Manager email,Employee email\nboss@x.org,ann@x.org', ['Manager email', 'Employee email']],
+  ['Chef;Wer;Adresse\nboss@x.org;Ann;ann@x.org\nboss@x.org;Ann;ann@x.org', ['Chef', 'Adresse']],
+  ['boss@x.org\tAnn Lee\tann@x.org', ['1: boss@x.org', '3: ann@x.org']]
+])('asks which column of %j names the people', ([text, columns]) => {
+  expect(inviteesOf(text)).toMatchObject({ people: [], columns })
+  expect(inviteesOf(text, columns[1])).toMatchObject({ people: [{ user: 'ann@x.org' }], columns })
+})
+
+it('keeps the rows that were not invited, under their header', () => {
+  const [header, odd] = ['Name\tEmail\tTeam\n', 'Bob\tb@x.org c@x.org\tsupport\n']
+  const read = inviteesOf(`${header}Ann\tann@x.org\tsales\n${odd}`)
+  expect(read.hasOddRows).toBe(true)
+  expect(read.without(new Set(['ann@x.org']))).toBe(header + odd)
+  expect(inviteesOf(header + odd).people).toEqual([])
+  expect(inviteesOf(`${header}Ann\tann@x.org`).without(new Set(['ann@x.org']))).toBe('')
+})
+
+it('never takes the other cells of a table for people', () => {
+  expect(inviteesOf('ann\tsales\nbob\tsupport')).toMatchObject({
+    people: [],
+    columns: ['1: ann', '2: sales']
+  })
+  const left = inviteesOf('Ann,ann@x.org,sales\neve,none,legal').without(new Set(['ann@x.org']))
+  expect([left, inviteesOf(left).people]).toEqual(['eve\tnone\tlegal\n', []])
 })

@@ -201,8 +201,11 @@ function RoleChoice({ uid, name, role, canChangeRole }: ListedPerson) {
   )
 }
 
-async function inviteAll({ people = '', role }: Record<string, string>): Promise<Result[]> {
-  const invitees = inviteesOf(people).people
+async function inviteAll({ people = '', column, role }: Record<string, string>): Promise<Result[]> {
+  const { people: invitees, hasOddRows } = inviteesOf(people, column)
+  // The form closes after a success, and these rows would be forgotten.
+  if (hasOddRows)
+    throw new Failure({ message: 'Correct or remove the addresses that are left out.' })
   if (invitees.length === 0 || invitees.length > inviteesMax)
     throw new Failure({ message: `Enter 1 to ${inviteesMax} addresses or usernames.` })
   const results: Result[] = []
@@ -227,12 +230,14 @@ async function inviteAll({ people = '', role }: Record<string, string>): Promise
 
 const previewTexts = {
   willInvite: (count: number): string => `${counted(count, 'invitation')} will be created`,
-  notRead: 'Not an address or a username, and left out:'
+  notRead: 'Not an address or a username, and left out:',
+  whichColumn: 'Which column has the people to invite?'
 }
 
 /** @param people the initial invitees. Re-inviting a person keeps their role. */
 function InviteForm({ people }: { readonly people: string }) {
   const [typed, setTyped] = useState(people)
+  const [column, setColumn] = useState('')
   return (
     <FormDialog title="Invite people" action="Invite" onSubmit={inviteAll}>
       <label>
@@ -246,7 +251,12 @@ function InviteForm({ people }: { readonly people: string }) {
           placeholder={'Ann Lee <ann@example.com>\nbob'}
         />
       </label>
-      <InviteePreview {...inviteesOf(typed)} texts={previewTexts} />
+      <InviteePreview
+        {...inviteesOf(typed, column)}
+        texts={previewTexts}
+        column={column}
+        onColumn={setColumn}
+      />
       {people === '' && (
         <label>
           Role<select name="role">{roleOptions()}</select>

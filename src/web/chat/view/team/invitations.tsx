@@ -35,7 +35,8 @@ export function InviteDialog({ chat }: Props) {
   const outcomes = outcomesOf(chat, 'members')
   const typed = useSignal('')
   const changes = useSignal(0)
-  const invitees = inviteesOf(typed.value)
+  const column = useSignal('')
+  const invitees = inviteesOf(typed.value, column.value)
   const invite = (label: string, name?: string): Promise<boolean> =>
     team.invite(label, name).then(
       link => {
@@ -52,10 +53,10 @@ export function InviteDialog({ chat }: Props) {
     if (people.length === 0) throw new PageError(texts.badName)
     if (people.length > inviteesMax) throw new PageError(texts.peopleHint(inviteesMax))
     typed.value = ''
-    for (const { user, name } of people) {
-      // Put refused people back, so that they can be corrected or tried again.
-      if (!(await invite(user, name))) typed.value += name ? `${name} <${user}>\n` : `${user}\n`
-    }
+    const invited = new Set<string>()
+    for (const { user, name } of people) if (await invite(user, name)) invited.add(user)
+    // Put back what was refused or not understood, so that it can be corrected or tried again.
+    typed.value = invitees.without(invited) + typed.value
     changes.value++
   })
   const lines = outcomes.all.value.flatMap(({ label, link }) => (link ? `${label}\t${link}` : []))
@@ -80,7 +81,14 @@ export function InviteDialog({ chat }: Props) {
           />
           <p class="hint">{texts.peopleHint(inviteesMax)}</p>
         </div>
-        <InviteePreview {...invitees} texts={texts} />
+        <InviteePreview
+          {...invitees}
+          texts={texts}
+          column={column.value}
+          onColumn={title => {
+            column.value = title
+          }}
+        />
         <div class="buttons">
           <button type="submit" class="primary">
             {texts.invite}
