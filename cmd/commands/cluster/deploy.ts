@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { RingsetError } from '@ringset/base'
+import { RingsetError, shellWord } from '@ringset/base'
 import { defaultDeployDirectory, installed } from '@ringset/control/config'
 import {
   type JsonOptions,
@@ -238,12 +238,12 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   }
   if (block) print(`\nAdd this to the configuration of ${behind}, and reload it:\n\n${block}`)
   print('')
-  report(deployment, options, `${directory} --admin NAME`)
+  report(deployment, options, directory, ' --admin NAME')
   print(`Keep ${directory} safe: it contains the cluster's keys.`)
   printText(keepKeyText(recoveryKey))
 }
 
-function report(deployment: Deployment, { json }: JsonOptions, installWords: string): void {
+function report(deployment: Deployment, { json }: JsonOptions, directory: string, more = ''): void {
   if (json) {
     printJson(deployment)
     return
@@ -252,5 +252,5 @@ function report(deployment: Deployment, { json }: JsonOptions, installWords: str
   for (const line of tableLines(['nodes', 'folder'], rows)) print(line)
   for (const line of ['', ...guaranteeLines(deployment.promises)]) printText(line)
   for (const warning of deployment.warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
-  print(withProgram(`\nNext: ringset deploy install ${installWords}`))
+  print(withProgram(`\nNext: ringset deploy install ${shellWord(directory)}${more}`))
 }
