@@ -22,7 +22,7 @@ describe.for(quantities)('$field', ({ field, unit, initial, allowed, plausible }
   const [least = 0, most = 0] = allowed.split(' to ').map(Number)
   const path = field.split(/\.|(?=\[)/).map(part => (part === '[]' ? 0 : part))
   const isAccepted = (value: number): boolean =>
-    value >= least && value <= most && implausibleIn(value, path).length === 0
+    value >= least && value <= most && implausibleIn(value, value, path).length === 0
   /** A value that an operator might mean. */
   const typical = Number(initial) || 10 * min
 
@@ -36,7 +36,7 @@ describe.for(quantities)('$field', ({ field, unit, initial, allowed, plausible }
       factor > 1 ? Math.max(1, Math.round(typical / factor)) : []
     )
     expect(typed.filter(isAccepted)).toEqual([])
-    expect(implausibleIn(typed[0], path)[0]!.text).toContain(`is ${typed[0]} ${unit}`)
+    expect(implausibleIn(typed[0], typed[0], path)[0]!.text).toContain(`is ${typed[0]} ${unit}`)
   })
 
   it('refuses its default with a larger unit appended', () => {
@@ -53,6 +53,20 @@ it('a setting is refused with the units that may be meant, also inside a list', 
     'retention.quotas[0].storedBytes is 20 bytes'
   )
   for (const value of [0, '90d']) expect(refuse('retention.maxAgeMs', value)).not.toThrow()
+})
+
+it('a value with a unit is shown as it was read, without the advice to write a unit', () => {
+  expect(() => refuseImplausible('events.keepMs', '6m', '')).toThrow(
+    /^events.keepMs is 6 min, but is usually 1h to 1y$/
+  )
+  expect(() =>
+    refuseImplausible('retention.quotas', [{ tenant: 'acme', storedBytes: '20B' }], '')
+  ).toThrow(/is 20B, but is usually \w+ to \w+$/)
+  const file = parse(readFileSync('cluster-configs/single.yaml', 'utf8'))
+  const { warnings } = checkConfigText(stringify({ ...file, events: { keepMs: '6m' } }))
+  expect(warnings.filter(({ rule }) => rule === 'plausible-range')).toMatchObject([
+    { text: expect.stringMatching(/is 6 min, but is usually 1h to 1y$/) }
+  ])
 })
 
 const examples = readdirSync('cluster-configs').filter(name => /(?<!relay)\.yaml$/.test(name))

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted, RingsetError } from '@ringset/base'
-import { checkSettable, refuseImplausible, typedValue } from '@ringset/control/config'
+import { checkSettable, inputOf, refuseImplausible, typedValue } from '@ringset/control/config'
 import { type ClusterOptions, wholeNumber, withCluster, withControl } from '@ringset/operations/cli'
 import {
   type SettingsChange,
@@ -10,6 +10,7 @@ import {
 import {
   clean,
   confirmingDeletion,
+  durationText,
   exitCodes,
   note,
   paint,
@@ -62,6 +63,7 @@ export function addSettingsCommands(config: Command): void {
         refuseImplausible(name, typed, 'To set this value anyway, add --force.')
       return change(options, async (operator, yes) => {
         const report = await operator.set(values, options.comment, yes)
+        if (!options.json) noteBareDurations(values)
         if ('permissions.namespaces' in values && !options.json) await noteClosedDefault(operator)
         return report
       })
@@ -89,6 +91,14 @@ function withOperator<T>(
   work: (operator: SettingsOperator) => Promise<T>
 ): Promise<T> {
   return withControl(options, control => work(new SettingsOperator(control)))
+}
+
+/** A day in seconds is also a plausible number of milliseconds, so no range can catch it. */
+function noteBareDurations(values: Record<string, unknown>): void {
+  for (const [name, value] of Object.entries(values)) {
+    if (typeof value !== 'number' || value < 1_000 || inputOf(name).kind !== 'duration') continue
+    note(`${name} is now ${durationText(value)}: a number without a unit means milliseconds`)
+  }
 }
 
 /** The first namespace changes what users may do everywhere else. */

@@ -67,7 +67,7 @@ export function checkConfigText(text: string): ConfigVerdict {
           ...zoneWarnings(config),
           ...fileWarnings(config),
           ...guestWarnings(config),
-          ...implausibleIn(config)
+          ...implausibleIn(config, raw)
         ]
   return {
     config,

@@ -19,11 +19,17 @@ const quantities = fromFeatureSettings(
   () => new Map(fieldDocs().flatMap(doc => (doc.plausible ? [[doc.field, doc]] : [])))
 )
 
-/** The implausible quantities in a parsed value: a whole configuration, or the field at `path`. */
-export function implausibleIn(value: unknown, path: FieldPath = []): Violation[] {
+/**
+ * The implausible quantities in a parsed value: a whole configuration, or the field at `path`.
+ * @param written the same value before its units were converted.
+ */
+export function implausibleIn(value: unknown, written: unknown, path: FieldPath = []): Violation[] {
   if (typeof value === 'object' && value !== null) {
     return Object.entries(value).flatMap(([key, inner]) =>
-      implausibleIn(inner, [...path, Array.isArray(value) ? Number(key) : key])
+      implausibleIn(inner, (written as Record<string, unknown> | undefined)?.[key], [
+        ...path,
+        Array.isArray(value) ? Number(key) : key
+      ])
     )
   }
   if (typeof value !== 'number' || value === 0) return []
@@ -33,21 +39,27 @@ export function implausibleIn(value: unknown, path: FieldPath = []): Violation[]
   const [min, max] = doc.plausible!.map(text => parseQuantity(text, units)!)
   const isPlausible = (amount: number): boolean => amount >= min! && amount <= max!
   if (isPlausible(value)) return []
+  const usual = `but is usually ${doc.plausible!.join(' to ')}`
+  if (typeof written === 'string') {
+    // Somebody who writes `6m` may mean months.
+    const shown = written.replace(/(?<=\d) ?m$/, ' min')
+    return [{ path, rule: 'plausible-range', text: `is ${shown}, ${usual}` }]
+  }
   const meant = omitted.filter(unit => isPlausible(value * units[unit]!)).map(unit => value + unit)
   const hint = meant.length > 0 ? `; if you mean ${meant.join(' or ')}, write the unit` : ''
-  const text = `is ${value} ${doc.unit}, but is usually ${doc.plausible!.join(' to ')}${hint}`
-  return [{ path, rule: 'plausible-range', text }]
+  return [{ path, rule: 'plausible-range', text: `is ${value} ${doc.unit}, ${usual}${hint}` }]
 }
 
 /**
  * Throws SETTING_INVALID if a setting has an implausible quantity.
+ * @param value the value as it was typed, with its units.
  * @param howToForce a sentence that says how to set the value anyway.
  */
 export function refuseImplausible(name: string, value: unknown, howToForce: string): void {
   // Leave other settings to the cluster, whose release may know more of them than this program.
   if (![...quantities().keys()].some(field => field.split('[')[0] === name)) return
   const parsed = JSON.parse(settingOf(name, JSON.stringify(value)).json)
-  const found = implausibleIn(parsed, name.split('.'))
+  const found = implausibleIn(parsed, value, name.split('.'))
   if (found.length === 0) return
   const text = found.map(({ path, text }) => `${fieldName(path)} ${text}`).join('; ')
   throw new RingsetError('SETTING_INVALID', text, { remedy: howToForce })

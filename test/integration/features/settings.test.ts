@@ -80,14 +80,20 @@ it('a change that deletes shows how much, needs --yes, and can be undone', async
   expect((await bob.history('p2p/ann/bob')).messages).toHaveLength(1)
 })
 
+it('a duration without a unit is shown as it was read', async () => {
+  const { code, stderr } = await cli.run('config', 'set', 'entry.tokenMs', '86400')
+  expect(code).toBe(0)
+  expect(stderr).toContain('entry.tokenMs is now 86 s')
+})
+
 it('a node that was down gets the settings while the arbiters are down', async () => {
   await cluster.cluster.killNode('gateway')
   const report = await cli.json('config', 'set', 'limits.bodyBytes', '100kB')
-  expect(report).toMatchObject({ version: 5, pending: ['gateway'] })
+  expect(report).toMatchObject({ version: 6, pending: ['gateway'] })
   await cluster.cluster.killNode('arbiter')
   await cluster.cluster.startNode('gateway')
   await eventually('the gateway has the settings', 20_000, async () => {
-    return (await cluster.cluster.control.node('gateway').calls.getSettings({})).version === 5
+    return (await cluster.cluster.control.node('gateway').calls.getSettings({})).version === 6
   })
   const cat = clientAt(1, 'cat')
   await cat.connect()

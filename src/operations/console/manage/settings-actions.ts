@@ -5,6 +5,7 @@ import {
   refuseImplausible,
   settableFields,
   settingOfYaml,
+  typedValue,
   withOverrides
 } from '@ringset/control/config'
 import { refuseDeletion } from '@ringset/node/console'
@@ -122,8 +123,10 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   if (value?.includes('/…'))
     throw new RingsetError('BAD_REQUEST', 'an address is abbreviated: enter it in full')
   const json = value === undefined ? undefined : settingOfYaml(name, value).json
-  if (json !== undefined && !action.force)
-    refuseImplausible(name, JSON.parse(json), 'To set it anyway, select "Allow an unusual value".')
+  if (value !== undefined && !action.force) {
+    const howToForce = 'To set it anyway, select "Allow an unusual value".'
+    refuseImplausible(name, typedValue(name, value), howToForce)
+  }
   const { values = [] } = scene.place.parts.keeper.view().table?.settings ?? {}
   const others = values.filter(value => value.name !== name)
   const deletion = await deletionOf(
