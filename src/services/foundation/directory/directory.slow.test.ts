@@ -406,6 +406,20 @@ describe('the search terms of version 5.0.0', () => {
     expect([...world.store.stored.values()].filter(({ dueAtMs }) => dueAtMs > 0)).toEqual([])
   })
 
+  it('make a search for an emoji partial, until they are migrated', async () => {
+    const upgrade = { era: 'upgrading' as TermEra }
+    const { directory, startMigration, runTasks } = setUp(upgrade)
+    await directory.ensure({ uid: 'team', name: 'Team 🚀' })
+    expect(await directory.search('', '🚀')).toEqual({ profiles: [], isPartial: true })
+    upgrade.era = 'upgraded'
+    await startMigration()
+    await runTasks()
+    expect(await directory.search('', '🚀')).toMatchObject({
+      profiles: [{ uid: 'team' }],
+      isPartial: false
+    })
+  })
+
   it('are deleted with their profile, even before their migration', async () => {
     const upgrade = { era: 'upgrading' as TermEra }
     const world = await filled(upgrade)

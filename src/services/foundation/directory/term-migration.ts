@@ -94,8 +94,10 @@ export class TermMigration {
     const found = { uids: [] as string[], isPartial: false }
     const former = formerNameWords(text)
     const differs = former.length > 0 && `${former}` !== `${query}`
-    if (!differs && !query.some(word => changedWord.test(word))) return found
-    if (await this.#hasEnded()) return found
+    const isChanged = differs || former.length === 0 || query.some(word => changedWord.test(word))
+    if (!isChanged || (await this.#hasEnded())) return found
+    // The query has only emoji, which neither the former terms nor the list contain.
+    if (former.length === 0) return { ...found, isPartial: true }
     const { index } = this.#options.store
     if (differs) Object.assign(found, await index.find(prefix, former, count))
     let after: string | undefined
