@@ -60,7 +60,7 @@ async function allGroups(world: World): Promise<string[]> {
 async function auditor(world: World): Promise<void> {
   for (const group of await allGroups(world)) {
     await world.api.HTTP.updateGroup({ group, settings: { history: 'all' } })
-    await world.api.HTTP.addGroupMembers({ group, uids: ['auditor'] })
+    await world.api.HTTP.addGroupMembers({ group, uids: ['auditor'], exact: true })
   }
 }
 
@@ -164,7 +164,7 @@ function laterSearches({ name, uid, shape, queries }: Searcher, inArchive: boole
 
 export const searchOperations: Operation[] = [
   ...searchers.flatMap(searcher => [firstSearch(searcher), ...laterSearches(searcher, false)]),
-  // The reference: an indexed search may cost ten times as much.
+  // The reference: an indexed search should cost at most three times as much.
   warmed('page of history, beside the searches', async world => {
     const before = 100 + world.random.below((await world.once(team)).inGeneral - 100)
     return () => world.logic.historyBefore(member, { group: general }, before, 50)
