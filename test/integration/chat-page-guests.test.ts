@@ -130,8 +130,8 @@ it('the members see which people are guests, and which groups have some', async 
 })
 
 it('an expiry closes the open page of a guest, and an extension lets the guest back in', async () => {
-  const uid = 'kim@studio.example'
-  const { untilMs } = (await guestNamed(uid))!
+  const address = 'kim@studio.example'
+  const { uid, untilMs } = (await guestNamed(address))!
   // A slow machine may need longer than the first periods to deliver the request.
   for (let leftMs = 200; ; leftMs *= 2) {
     const change = api().updateGuest({ uid, untilMs: Date.now() + leftMs })
@@ -140,10 +140,10 @@ it('an expiry closes the open page of a guest, and an extension lets the guest b
   await kim.sees('Your guest access has expired. Ask the person who invited you')
   expect(await kim.page.content()).not.toContain('draft of the contract')
   await kim.page.reload()
-  const signIn = () => submit(kim, 'Sign in', { Username: uid, Password: teamPassword })
+  const signIn = () => submit(kim, 'Sign in', { Username: address, Password: teamPassword })
   await signIn()
   await kim.sees('Your guest access has expired.')
-  expect(await kim.page.getByLabel('Username').inputValue()).toBe(uid)
+  expect(await kim.page.getByLabel('Username').inputValue()).toBe(address)
   await api().updateGuest({ uid, untilMs })
   await signIn()
   await kim.sees('draft of the contract')
@@ -179,14 +179,15 @@ it('a member who becomes a guest loses the other groups, also on an open page', 
   await kim.page.evaluate("location.hash = '#/'")
   await kim.page.locator('footer .guest-label').waitFor()
   expect(await kim.listed(/^legal/).count()).toBe(0)
-  await api().promoteGuest({ uid: 'kim@studio.example' })
-  await api().addGroupMembers({ group: 'legal', uids: ['kim@studio.example'] })
+  const { uid } = (await guestNamed('kim@studio.example'))!
+  await api().promoteGuest({ uid })
+  await api().addGroupMembers({ group: 'legal', uids: [uid] })
   await kim.listed(/^legal/).waitFor()
   await kim.page.locator('footer .guest-label').waitFor({ state: 'detached' })
 })
 
 const guestNamed = async (name: string) =>
-  (await api().listGuests({})).guests.find(({ uid }) => uid === name)
+  (await api().listGuests({})).guests.find(({ uid, userName }) => (userName ?? uid) === name)
 const linkOf = (label: string) => ann.dialog.getByLabel(label, { exact: true }).inputValue()
 const isValid = async (link: string) =>
   (await post(`${url}/v1/invitation`, { code: link.split('=')[1] })).status === 200
@@ -283,12 +284,12 @@ it('the back button closes only the top layer, and passes over a closed one', as
   await ann.page.getByRole('main', { name: 'Group finance' }).waitFor()
 })
 
-it('an owner is told that a group with only a guest left will be deleted', async () => {
+it('an owner is told that a group with only a guest left will be dissolved', async () => {
   await api().createGroup({ group: 'pitch', owner: 'ann' })
   await api().updateGuest({ uid: 'lou', groups: ['pitch'] })
   await ann.listed(/^pitch/).click()
   await ann.choose('Members and settings', 'Leave group')
-  await ann.dialog.getByText('The group will be deleted for everyone').waitFor()
+  await ann.dialog.getByText('The group will be dissolved for everyone').waitFor()
   await ann.choose('Leave')
   await ann.sees('You left, and the group was dissolved')
   await ann.sees('This group was dissolved.')

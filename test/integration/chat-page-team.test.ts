@@ -73,9 +73,12 @@ it('the console changes keys, settings, roles and groups, and records no secret'
   await admin.choose('Archive', 'Confirm')
   await people[1]!.sees('This group is archived.')
 
+  // The log outlives an erasure, so it names an invited person by the opaque uid.
+  const { accounts } = await story.test.cluster.control.api.listAccounts({})
+  const bob = accounts.find(({ userName }) => userName === 'bob@example.com')!
   await follow(admin, 'Audit log')
   for (const title of [
-    /Invite bob@/,
+    new RegExp(`Invite ${bob.uid}`),
     /Send events to 127/,
     /Create the API key shop/,
     /done.*role viewer|role viewer.*done/
