@@ -95,12 +95,22 @@ function userObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined 
   return { text: t.conversation.request(labelOf(peer)), actions }
 }
 
+/** A former member who keeps nothing gets only this event: no details, and no entry in the list. */
+function endsWithOwnExit(open: OpenConversation, uid: string): boolean {
+  const { items, hasNewer } = open.snapshot.value
+  const last = items.at(-1)
+  if (hasNewer || last?.kind !== 'event') return false
+  const { action, from, uids } = last.event
+  return action === 'leave' ? from === uid : action === 'remove' && uids.includes(uid)
+}
+
 function groupObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined {
   const { group, error } = open.snapshot.value
   // A guest gets no details of a former group, so only the list knows that the user has left.
   const listed = chat.conversations.of(open.live.session)?.group?.state
   if (isGuest() && (listed === 'left' || listed === 'removed')) return { text: t.errors.NOT_MEMBER }
   if (!group) {
+    if (endsWithOwnExit(open, chat.uid)) return { text: t.errors.NOT_MEMBER }
     // The user can write while offline, as in other conversations.
     if (error?.code === 'GROUP_NOT_FOUND') return { text: explanation(error) }
     const isRefused = error?.code === 'NOT_MEMBER' || error?.code === 'GROUP_CLOSED'
