@@ -155,7 +155,8 @@ const groupSamples = {
     mutedUntilMs: 0,
     requests: ['cy'],
     invite: 'l0Tg3n4Zq8sX1vKd7mYb2w',
-    inviteUntilMs: 0
+    inviteUntilMs: 0,
+    labelled: { labels: ['open'], labelChanges: 1 }
   },
   GROUP_MEMBERS: {
     ...group,
@@ -446,6 +447,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   TIME_FLOOR_OK: { timeMs: 1_700_000_000_000 },
   TENANT_STORAGE: { prefix: 'acme-', usedBytes: 2_048 },
   TENANT_STORAGE_OK: { usedBytes: 4_096 },
+  TENANT_USAGE: { prefix: 'acme/' },
+  TENANT_USAGE_OK: { usedBytes: 4_096 },
   WITNESS: { mark: setMark },
   WITNESS_OK: { marks: [setMark] },
   ROOM_JOIN: { room, after: 40 },

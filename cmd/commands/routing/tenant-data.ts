@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { counted, exactDuration } from '@ringset/base'
+import { counted, exactDuration, shellWord } from '@ringset/base'
 import type { ApiCalls, ApiResponse } from '@ringset/net/rpc'
 import { type ClusterOptions, listPages, withApi, withCluster } from '@ringset/operations/cli'
 import {
@@ -27,7 +27,7 @@ export async function* allTenants(api: ApiCalls): AsyncGenerator<Tenant> {
 export function configureTenantData(command: Command): void {
   const sub = (name: string, description: string): Command => {
     const added = command.command(name).argument('<tenant>', 'name of the tenant')
-    withCluster(added.description(description), `ringset tenant ${name} acme`)
+    withCluster(added.description(description), `ringset tenant ${shellWord(name)} acme`)
     return added
   }
   sub('show', "show a tenant's state, limits and storage").action(

@@ -91,6 +91,7 @@ describe('a valid file', () => {
     const config = loadConfig(path)
     expect(config.cluster).toEqual({
       name: 'single',
+      sharedBots: [],
       slotCount: 1024,
       rebalanceConnections: true,
       tenants: [],

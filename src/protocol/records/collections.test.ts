@@ -30,6 +30,8 @@ it('the stored keys of the collections do not change', () => {
     u/known-source/
     s/known-name/
     u/sign-in/
+    s/group-labels/
+    s/local-labelled-group/
     s/local-team-link/
     u/default-group/
     s/local-open-group/
@@ -44,6 +46,10 @@ it('the stored keys of the collections do not change', () => {
     u/guest-change/
     s/group-guest/
     s/informed-set/
+    s/local-tenant/
+    s/tenant-change/
+    s/tenant-notice/
+    s/tenant-informed-set/
     u/counted-files/
     s/file/
     s/file-message/
