@@ -3,15 +3,18 @@ import { counted, RingsetError } from '@ringset/base'
 import { checkSettable, inputOf, refuseImplausible, typedValue } from '@ringset/control/config'
 import { type ClusterOptions, wholeNumber, withCluster, withControl } from '@ringset/operations/cli'
 import {
+  type Overrides,
   type SettingsChange,
   SettingsOperator,
-  type SettingsVersion
+  withoutSettings
 } from '@ringset/operations/operators'
 import {
   clean,
   confirmingDeletion,
   durationText,
   exitCodes,
+  isInteractive,
+  mustConfirm,
   note,
   paint,
   print,
@@ -27,6 +30,13 @@ interface ChangeOptions extends ClusterOptions {
   readonly comment?: string
   readonly yes?: boolean
   readonly force?: boolean
+}
+
+interface PlannedChange {
+  readonly after: Overrides
+  /** What changes, unless the command line itself says so. */
+  readonly lines?: readonly string[]
+  write(mayDelete: boolean): Promise<SettingsChange>
 }
 
 /**
@@ -61,19 +71,24 @@ export function addSettingsCommands(config: Command): void {
       const values = valuesOf([field, value, ...more])
       for (const [name, typed] of options.force ? [] : Object.entries(values))
         refuseImplausible(name, typed, 'To set this value anyway, add --force.')
-      return change(options, async (operator, yes) => {
-        const report = await operator.set(values, options.comment, yes)
-        if (!options.json) noteBareDurations(values)
-        if ('permissions.namespaces' in values && !options.json) await noteClosedDefault(operator)
-        return report
-      })
+      return change(options, async operator => ({
+        after: { ...(await operator.overrides()), ...values },
+        write: async yes => {
+          const report = await operator.set(values, options.comment, yes)
+          if (!options.json) noteBareDurations(values)
+          return report
+        }
+      }))
     })
   changing(
     'unset <field...>',
     'revert to the value in the configuration file',
     'ringset config unset log.level'
   ).action((fields: string[], options: ChangeOptions) =>
-    change(options, (operator, yes) => operator.unset(fields, options.comment, yes))
+    change(options, async operator => ({
+      after: withoutSettings(await operator.overrides(), fields),
+      write: yes => operator.unset(fields, options.comment, yes)
+    }))
   )
   withCluster(
     config.command('history').description('list the versions of the settings'),
@@ -82,7 +97,14 @@ export function addSettingsCommands(config: Command): void {
   changing('rollback', 'return to an earlier version of the settings', 'ringset config rollback 3')
     .argument('[version]', '0 for no settings (default: the previous one)', wholeNumber(0, 2 ** 32))
     .action((version: number | undefined, options: ChangeOptions) =>
-      change(options, (operator, yes) => operator.rollback(version, options.comment, yes))
+      change(options, async operator => {
+        const plan = await operator.planRollback(version)
+        return {
+          after: plan.after,
+          lines: differences(plan.before, plan.after),
+          write: yes => operator.rollback(plan.version, options.comment, yes)
+        }
+      })
     )
 }
 
@@ -101,16 +123,11 @@ function noteBareDurations(values: Record<string, unknown>): void {
   }
 }
 
-/** The first namespace changes what users may do everywhere else. */
-async function noteClosedDefault(operator: SettingsOperator): Promise<void> {
-  const { settings } = await operator.get()
-  const value = (field: string): unknown => settings.find(({ name }) => name === field)?.value
-  if (value('permissions.default') !== 'auto') return
-  if (isDeepStrictEqual(value('permissions.namespaces'), [])) return
-  note(
-    'outside the namespaces, users can now only read: set `permissions.default` to allow more. ' +
-      'Groups that users have already created under these prefixes keep their members'
-  )
+/** Asks at a terminal before users lose a permission. A script is only warned. */
+async function confirmForbidden(options: ChangeOptions, sentences: readonly string[]) {
+  if (sentences.length === 0 || options.json) return
+  if (isInteractive(options) && !options.yes) await mustConfirm(options, sentences.join(' '))
+  else for (const text of sentences) note(clean(text))
 }
 
 /** Parses the settings on the command line. */
@@ -148,16 +165,19 @@ async function get(field: string | undefined, options: ClusterOptions): Promise<
 
 async function change(
   options: ClusterOptions,
-  work: (operator: SettingsOperator, yes: boolean) => Promise<SettingsChange>
+  plan: (operator: SettingsOperator) => Promise<PlannedChange>
 ): Promise<void> {
-  const report = await withOperator(options, operator =>
-    confirmingDeletion(options, yes => work(operator, yes))
-  )
+  const { report, lines } = await withOperator(options, async operator => {
+    const { after, lines = [], write } = await plan(operator)
+    await confirmForbidden(options, await operator.forbiddenBy(after))
+    return { report: await confirmingDeletion(options, write), lines }
+  })
   const { version, changed, applied, pending, refused } = report
   if (refused.length > 0) process.exitCode = exitCodes.refused
   if (options.json) return printJson(report)
   const start = changed ? 'settings version' : 'no change: version'
   print(`${start} ${version} is in force on ${counted(applied.length, 'node')}`)
+  for (const line of lines) printText(`  ${line}`)
   if (report.deletion !== undefined) {
     printText(
       `${report.deletion}. Until the deletion begins, \`ringset config rollback\` prevents it.`
@@ -185,7 +205,7 @@ async function history(options: ClusterOptions): Promise<void> {
   }
 }
 
-function differences(before: SettingsVersion['values'], after: typeof before): string[] {
+function differences(before: Overrides, after: Overrides): string[] {
   const names = Object.keys({ ...before, ...after }).sort()
   return names
     .filter(name => !isDeepStrictEqual(before[name], after[name]))

@@ -62,10 +62,16 @@ export function checkSettable(name: string): void {
 
 /** Returns a field's description from the configuration reference, with the links removed. */
 export function descriptionOf(name: string): string {
-  return (fields().get(name)?.schema.meta()?.description ?? '').replace(
-    /\[([^\]]*)\]\([^)]*\)/g,
-    '$1'
-  )
+  const schema = fields().get(name)?.schema
+  const list = unwrapped(schema)
+  const ofItem = list instanceof z.ZodArray && (list.element as z.ZodType).meta()?.description
+  const text = schema?.meta()?.description ?? (ofItem ? `A list. Each entry: ${ofItem}` : '')
+  return text.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+}
+
+function unwrapped(schema: z.ZodType | undefined): z.ZodType | undefined {
+  const isWrapper = schema instanceof z.ZodDefault || schema instanceof z.ZodOptional
+  return isWrapper ? unwrapped(schema.unwrap() as z.ZodType) : schema
 }
 
 const shownUnits: Readonly<Record<string, readonly [Units, readonly string[]]>> = {
@@ -85,13 +91,11 @@ export function writtenValue(name: string, value: unknown): string {
 }
 
 export function inputOf(name: string): SettingInput {
-  let schema = fields().get(name)?.schema
-  const unit = schema?.meta()?.unit
+  const field = fields().get(name)?.schema
+  const { unit, example = '[first, second]' } = field?.meta() ?? {}
   if (unit === 'milliseconds') return { kind: 'duration' }
   if (unit === 'bytes') return { kind: 'size' }
-  while (schema instanceof z.ZodDefault || schema instanceof z.ZodOptional) {
-    schema = schema.unwrap() as z.ZodType
-  }
+  const schema = unwrapped(field)
   const choice = (values: Iterable<unknown>): SettingInput => {
     return { kind: 'choice', choices: [...values].map(value => JSON.stringify(value)) }
   }
@@ -99,7 +103,7 @@ export function inputOf(name: string): SettingInput {
   if (schema instanceof z.ZodEnum) return choice(schema.options)
   if (schema instanceof z.ZodLiteral) return choice(schema.values)
   if (schema?.type === 'string') return { kind: 'text' }
-  return { kind: schema?.type === 'number' ? 'number' : 'yaml' }
+  return schema?.type === 'number' ? { kind: 'number' } : { kind: 'yaml', example: `${example}` }
 }
 
 /**

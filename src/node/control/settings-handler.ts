@@ -8,6 +8,7 @@ import {
   idleChanges,
   isDeployment,
   policyOf,
+  rolledBack,
   settableFields,
   settingOf,
   valueIn,
@@ -79,8 +80,12 @@ export class SettingsHandler {
       throw new RingsetError('USAGE', `a comment must be at most ${commentBytes} bytes`)
     }
     const { settings, history } = this.#store.read()
-    const base = restoreVersion === undefined ? settings.values : valuesOf(restoreVersion, history)
-    const values = edited(base, request)
+    const present = byName(settings.values)
+    const base =
+      restoreVersion === undefined
+        ? present
+        : rolledBack(present, byName(valuesOf(restoreVersion, history)))
+    const values = edited(Object.values(base), request)
     if (isDeepStrictEqual(values, settings.values)) {
       return { version: settings.version, changed: false }
     }
@@ -165,9 +170,12 @@ function valuesOf(version: number, history: readonly SettingsRevision[]): readon
   throw new RingsetError('SETTINGS_VERSION_UNKNOWN', `the history has no version ${version}`)
 }
 
+const byName = (settings: readonly Setting[]): Record<string, Setting> =>
+  Object.fromEntries(settings.map(setting => [setting.name, setting]))
+
 function edited(base: readonly Setting[], { set, unset }: RequestOf<'changeSettings'>): Setting[] {
-  const byName = new Map(base.map(setting => [setting.name, setting]))
-  for (const name of unset) if (!byName.delete(name)) checkSettable(name)
-  for (const [name, json] of Object.entries(set)) byName.set(name, settingOf(name, json))
-  return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+  const all = new Map(base.map(setting => [setting.name, setting]))
+  for (const name of unset) if (!all.delete(name)) checkSettable(name)
+  for (const [name, json] of Object.entries(set)) all.set(name, settingOf(name, json))
+  return [...all.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }

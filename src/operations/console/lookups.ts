@@ -1,5 +1,5 @@
 import { within } from '@ringset/base/async'
-import { descriptionOf, inputOf } from '@ringset/control/config'
+import { descriptionOf, inputOf, rolledBack } from '@ringset/control/config'
 import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol'
 import { findCreation, keyIdOf } from '@ringset/routing-table/access'
 import type { Directory } from '@ringset/services/accounts'
@@ -204,10 +204,19 @@ export async function settingsFacts(
     operator.get(),
     operator.history().catch(() => undefined)
   ])
+  const present = versions?.[0]?.values ?? {}
+  const canRestore = (values: typeof present): boolean =>
+    changedSettings(present, rolledBack(present, values)).length > 0
   const history = versions?.map(async ({ version, atMs, comment, values }, i) => {
     const names = changedSettings(versions[i + 1]?.values ?? {}, values)
     const changes = names.map(name => changeText(name, values))
-    return { version, atMs, comment: await withNames(place, comment), changes }
+    return {
+      version,
+      atMs,
+      comment: await withNames(place, comment),
+      changes,
+      canRestore: canRestore(values)
+    }
   })
   return {
     version,
@@ -221,6 +230,7 @@ export async function settingsFacts(
         fileValue: overridden ? shownValue(name, fileValue) : null
       }
     }),
+    canRestoreFile: canRestore({}),
     history: history ? await Promise.all(history) : null
   }
 }

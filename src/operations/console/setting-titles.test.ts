@@ -1,10 +1,31 @@
-import { inputOf, settableFields, settingOfYaml, writtenValue } from '@ringset/control/config'
+import {
+  descriptionOf,
+  fieldDocs,
+  inputOf,
+  settableFields,
+  settingOfYaml,
+  writtenValue
+} from '@ringset/control/config'
 import { expect, it } from 'vitest'
 import { titleOfSetting } from './setting-titles.ts'
 
 it('each setting has a title of its own', () => {
   expect(settableFields().filter(name => titleOfSetting(name) === undefined)).toEqual([])
   expect(new Set(settableFields().map(titleOfSetting)).size).toBe(settableFields().length)
+})
+
+it('each setting has a description', () => {
+  expect(settableFields().filter(name => descriptionOf(name) === '')).toEqual([])
+})
+
+it('the example of a list of mappings is a valid value', () => {
+  const nested = fieldDocs().filter(({ field, settable }) => settable && field.includes('[]'))
+  const names = new Set(nested.map(({ field }) => field.split('[')[0]!))
+  expect(names).toContain('permissions.namespaces')
+  for (const name of [...names, 'permissions.default', 'cluster.origins']) {
+    const { example } = inputOf(name) as { example: string }
+    expect(() => settingOfYaml(name, example), name).not.toThrow()
+  }
 })
 
 it.each([
@@ -38,7 +59,7 @@ it.each([
   ['retention.maxCount', { kind: 'number' }],
   ['retention.maxAgeMs', { kind: 'duration' }],
   ['files.maxBytes', { kind: 'size' }],
-  ['entry.viewers', { kind: 'yaml' }],
+  ['entry.viewers', { kind: 'yaml', example: '[first, second]' }],
   ['directory.search', { kind: 'choice', choices: ['true', 'false', '"auto"'] }],
   ['hook.onFailure', { kind: 'choice', choices: ['"refuse"', '"allow"'] }]
 ])('%s is entered as %j', (name, input) => {

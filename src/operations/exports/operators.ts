@@ -24,9 +24,10 @@ export {
 } from '../operators/replica-operator.ts'
 export { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
 export {
+  type Overrides,
   type SettingsChange,
   SettingsOperator,
-  type SettingsVersion
+  withoutSettings
 } from '../operators/settings-operator.ts'
 export { readSlots, slotsText } from '../operators/slot-list.ts'
 export {

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import { counted, exactDuration, RingsetError } from '@ringset/base'
 import { waitUntil } from '@ringset/base/async'
+import { forbiddenActions, rolledBack, settingOf } from '@ringset/control/config'
 import {
   ArbiterCalls,
   type ClusterControl,
@@ -43,12 +45,31 @@ export interface SettingsVersion {
   readonly atMs: number
   readonly comment: string
   /** All overridden fields of this version. */
-  readonly values: Readonly<Record<string, unknown>>
+  readonly values: Overrides
+}
+
+/** The settings that override the configuration file, by name. */
+export type Overrides = Readonly<Record<string, unknown>>
+
+/** What a rollback would do. */
+export interface Rollback {
+  /** The version to restore, or 0 for none of the overrides. */
+  readonly version: number
+  readonly presentVersion: number
+  readonly before: Overrides
+  readonly after: Overrides
 }
 
 /** How long to wait for a change to reach all responsive nodes. */
 const spreadMs = 3_000
 const pollMs = 50
+
+const inJson = (values: Overrides): Record<string, string> =>
+  Object.fromEntries(Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)]))
+
+/** The overrides that remain after these settings are unset. */
+export const withoutSettings = (overrides: Overrides, names: readonly string[]): Overrides =>
+  Object.fromEntries(Object.entries(overrides).filter(([name]) => !names.includes(name)))
 
 /**
  * Reads and changes the cluster-wide settings. Unless `mayDelete` is set, a change that deletes
@@ -86,13 +107,8 @@ export class SettingsOperator {
   }
 
   /** Changes all values or none. Throws SETTING_INVALID. */
-  set(
-    values: Readonly<Record<string, unknown>>,
-    comment = '',
-    mayDelete = false
-  ): Promise<SettingsChange> {
-    const entries = Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)])
-    return this.#change({ set: Object.fromEntries(entries), unset: [], comment }, mayDelete)
+  set(values: Overrides, comment = '', mayDelete = false): Promise<SettingsChange> {
+    return this.#change({ set: inJson(values), unset: [], comment }, mayDelete)
   }
 
   /** Reverts settings to their configuration file values. Throws SETTING_INVALID. */
@@ -101,19 +117,55 @@ export class SettingsOperator {
   }
 
   /**
-   * Creates a new version with the values of an earlier version. Throws SETTINGS_VERSION_UNKNOWN.
-   *
-   * @param version the version to restore, or 0 to clear all overrides. Defaults to the previous
-   * version.
+   * Throws SETTINGS_VERSION_UNKNOWN.
+   * @param version defaults to the latest version to which a rollback would change something.
    */
-  async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
-    // Determine the version once, so that a retried request does not roll back further.
-    const restoreVersion = version ?? (await this.get()).version - 1
-    if (restoreVersion < 0) {
+  async planRollback(version?: number): Promise<Rollback> {
+    const history = await this.history()
+    const { version: presentVersion = 0, values: before = {} } = history[0] ?? {}
+    if (version === undefined && presentVersion === 0) {
       throw new RingsetError('SETTINGS_VERSION_UNKNOWN', 'the settings have never been changed')
     }
-    const text = comment ?? `rollback to ${restoreVersion}`
-    return this.#change({ set: {}, unset: [], restoreVersion, comment: text }, mayDelete)
+    const plans = [...history, { version: 0, values: {} }].map(({ version, values }) => {
+      return { version, presentVersion, before, after: rolledBack(before, values) }
+    })
+    const plan =
+      version === undefined
+        ? (plans.find(({ after }) => !isDeepStrictEqual(after, before)) ?? plans[0])
+        : plans.find(one => one.version === version)
+    if (plan !== undefined) return plan
+    throw new RingsetError('SETTINGS_VERSION_UNKNOWN', `the history has no version ${version}`)
+  }
+
+  /**
+   * Creates a new version with the values of an earlier one, and the present sinks. Throws
+   * SETTINGS_VERSION_UNKNOWN.
+   */
+  rollback(version: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
+    const text = comment ?? `rollback to ${version}`
+    return this.#change({ set: {}, unset: [], restoreVersion: version, comment: text }, mayDelete)
+  }
+
+  /** The overrides that are in force. */
+  async overrides(): Promise<Overrides> {
+    const overridden = (await this.get()).settings.filter(setting => setting.overridden)
+    return Object.fromEntries(overridden.map(({ name, value }) => [name, value]))
+  }
+
+  /** Says what users could no longer do with these overrides. Throws SETTING_INVALID. */
+  async forbiddenBy(overrides: Overrides): Promise<string[]> {
+    const { settings } = await this.get()
+    const view = (name: string) => settings.find(setting => setting.name === name)!
+    const present = (name: string) => view(name).value as never
+    const next = (name: string) => {
+      const value = name in overrides ? overrides[name] : view(name).fileValue
+      return JSON.parse(settingOf(name, JSON.stringify(value)).json) as never
+    }
+    const permissions = (read: typeof next) => ({
+      default: read('permissions.default'),
+      namespaces: read('permissions.namespaces')
+    })
+    return forbiddenActions(permissions(present), permissions(next), next('directory.search'))
   }
 
   async #change(change: Change, mayDelete: boolean): Promise<SettingsChange> {
@@ -121,26 +173,21 @@ export class SettingsOperator {
       return await this.#write({ ...change, confirmed: false })
     } catch (error) {
       if (!(error instanceof RingsetError) || error.code !== 'DELETION_UNCONFIRMED') throw error
-      const deletion = `${error.message}: ${await this.extentOf(change)}`
+      const deletion = `${error.message}: ${await this.extentOf(await this.#overridesAfter(change))}`
       if (!mayDelete) throw new RingsetError('DELETION_UNCONFIRMED', deletion)
       return { ...(await this.#write({ ...change, confirmed: true })), deletion }
     }
   }
 
-  /** How much a change would delete, and when. */
-  async extentOf({ set, unset, restoreVersion }: Change): Promise<string> {
-    const base =
-      restoreVersion === undefined
-        ? (await this.get()).settings
-            .filter(setting => setting.overridden)
-            .map(({ name, value }) => [name, value] as const)
-        : Object.entries(
-            (await this.history()).find(one => one.version === restoreVersion)?.values ?? {}
-          )
-    const kept = base
-      .filter(([name]) => !unset.includes(name))
-      .map(([name, value]) => [name, JSON.stringify(value)])
-    const values = { ...Object.fromEntries(kept), ...set }
+  async #overridesAfter({ set, unset, restoreVersion }: Change): Promise<Overrides> {
+    if (restoreVersion !== undefined) return (await this.planRollback(restoreVersion)).after
+    const values = Object.entries(set).map(([name, json]) => [name, JSON.parse(json)])
+    return { ...withoutSettings(await this.overrides(), unset), ...Object.fromEntries(values) }
+  }
+
+  /** How much would be deleted with these overrides, and when. */
+  async extentOf(overrides: Overrides): Promise<string> {
+    const values = inJson(overrides)
     const { sets } = (await this.#arbiters.look()).status
     const answers = await Promise.all(
       sets.map(({ id, router }) => {

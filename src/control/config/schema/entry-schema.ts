@@ -9,7 +9,7 @@ import {
   listOf,
   milliseconds,
   networkText,
-  settable,
+  settableList,
   text,
   webAddress,
   word
@@ -228,15 +228,24 @@ export const entry = z.strictObject({
       'A lower limit slows distributed password guessing, but a user under attack waits longer to sign in on a new device.',
     isSettable: true
   }),
-  networks: settable(z.array(network).max(256).default([])),
+  networks: settableList(network, 256, {
+    about: 'The zone and the relays that clients prefer, by their network.',
+    example: '[{cidr: 10.1.0.0/16, zone: eu-1}]'
+  }),
   countryDatabaseFile: file({
     about:
       'A country database in MaxMind format, for `countries`: see [sites](../operate/sites.md#gateways-by-country).',
     tradeOff:
       'Each entry point keeps the database in memory. A changed file is reloaded within a minute.'
   }),
-  countries: settable(z.array(country).max(256).default([])),
-  rules: settable(z.array(rule).max(256).default([])),
+  countries: settableList(country, 256, {
+    about: 'The zone and the relays that clients prefer, by their country.',
+    example: '[{codes: [DE, FR], zone: eu-1}]'
+  }),
+  rules: settableList(rule, 256, {
+    about: 'Rules that send users to a pool of gateways, by tenant, SDK version or environment.',
+    example: '[{id: beta, environment: beta, pool: canary}]'
+  }),
   trustedProxies: listOf(networkText, 100, {
     about:
       'Address or network of a reverse proxy. The address of the client is then taken from `X-Forwarded-For`.',

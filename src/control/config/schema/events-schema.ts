@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count, file, id, line, listOf, milliseconds, settable, text, word } from './fields.ts'
+import { count, file, id, line, listOf, milliseconds, settableList, text, word } from './fields.ts'
 
 const dayMs = 86_400_000
 
@@ -141,7 +141,10 @@ export function eventsSection(types: readonly SinkType[]) {
   const anySink = z.strictObject(fields) as z.ZodType as z.ZodType<SinkConfig, SinkInput>
   return journal.extend({
     sinks: z.array(anySink).max(sinksMax).default([]),
-    webhooks: settable(z.array(webhook).max(sinksMax).default([]))
+    webhooks: settableList(webhook, sinksMax, {
+      about: 'The webhooks that were created in the console.',
+      example: '[{id: shop, record: r1}]'
+    })
   })
 }
 

@@ -195,6 +195,21 @@ export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }
   return isSettable ? settable(list) : list
 }
 
+/**
+ * A cluster-wide setting that is a list, and empty by default. The item documents its own fields.
+ * @param note describes the whole list. The example is YAML, as `ringset config set` takes it.
+ */
+export const settableList = <T extends z.ZodType>(
+  item: T,
+  limit: number,
+  note: { readonly about: string; readonly example: string }
+) =>
+  z
+    .array(item)
+    .max(limit)
+    .default([])
+    .meta({ description: note.about, example: note.example, settable: true })
+
 /** The allow list wildcard that matches all users. */
 export const everyone = '*'
 

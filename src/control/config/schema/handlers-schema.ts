@@ -7,7 +7,7 @@ import {
   line,
   listOf,
   milliseconds,
-  settable,
+  settableList,
   text,
   webAddress,
   yesOrNo
@@ -109,6 +109,13 @@ export const handlers = z.strictObject({
       'one more on each retry.',
     isSettable: true
   }),
-  services: settable(z.array(service).max(64).default([])),
-  endpoints: settable(z.array(endpoint).max(64).default([]))
+  services: settableList(service, 64, {
+    about: 'How many healthy instances each service of handlers should have.',
+    example: '[{name: orders, instances: 2}]'
+  }),
+  endpoints: settableList(endpoint, 64, {
+    about: 'The HTTP services that answer requests to handlers.',
+    example:
+      '[{id: orders, url: https://api.example.com/chat, secretFile: /etc/ringset/orders.secret, names: [orders.list]}]'
+  })
 })

@@ -9,7 +9,7 @@ import {
   type Policy
 } from '@ringset/routing-table/access'
 import { z } from 'zod'
-import { type FieldNote, prefix, withNote } from './fields.ts'
+import { type FieldNote, prefix, settableList, withNote } from './fields.ts'
 
 const allowed: FieldNote = {
   about: 'An [action](../build/marketplace.md#permissions) that users may take in the namespace.',
@@ -41,14 +41,19 @@ export const permissions = z.strictObject({
   default: withNote(
     z
       .union([z.enum(['auto', 'all']), z.array(z.enum(actions)).max(actions.length)])
-      .default('auto'),
+      .default('auto')
+      .meta({ example: '[send, react]' }),
     {
       about:
         'The [actions](../build/marketplace.md#permissions) that users may take outside the namespaces, and in direct conversations: a list, or `all`. `auto` allows nothing once a namespace is declared. Until then it acts as `all`, but without `find` under `entry.signIn: none`.',
       tradeOff: '`all` does not include `presence` and `delete`.'
     }
   ),
-  namespaces: z.array(namespace).max(100).default([])
+  namespaces: settableList(namespace, 100, {
+    about:
+      'What users may do in the groups and rooms whose names begin with a prefix. Unless `permissions.default` is set, the first namespace forbids everything elsewhere, including direct messages.',
+    example: '[{prefix: order-, allow: [send, react]}]'
+  })
 })
 
 interface PolicyConfig {

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { bytes, count, id, milliseconds, yesOrNo } from './fields.ts'
+import { bytes, count, id, milliseconds, settableList, yesOrNo } from './fields.ts'
 
 const dayMs = 86_400_000
 
@@ -46,8 +46,14 @@ const quota = z.strictObject({
 
 export const retention = z.strictObject({
   ...policy,
-  tenants: z.array(tenant).max(256).default([]),
-  quotas: z.array(quota).max(256).default([]),
+  tenants: settableList(tenant, 256, {
+    about: 'The tenants whose conversations have a retention policy of their own.',
+    example: '[{tenant: acme, maxAgeMs: 90d}]'
+  }),
+  quotas: settableList(quota, 256, {
+    about: 'How much each tenant may store.',
+    example: '[{tenant: acme, storedBytes: 10GiB}]'
+  }),
   archiveRemoved: yesOrNo(false, {
     about:
       'Confirms that the archive sink was removed on purpose. Until then nothing expires under the retention policies, and reads of archived messages fail.',

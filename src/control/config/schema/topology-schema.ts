@@ -13,7 +13,7 @@ import {
   port,
   prefix,
   replicaNumber,
-  settable,
+  settableList,
   text,
   withNote,
   word,
@@ -130,7 +130,11 @@ export const cluster = z.strictObject({
     tradeOff:
       '`always` adds the size of the table to every packet. It is meant for experiments and small clusters.'
   }),
-  origins: settable(z.array(origin).max(64).default([])),
+  origins: settableList(origin, 64, {
+    about:
+      'The origins of your web pages, which may use the gateways, the entry points and the server API.',
+    example: '[https://chat.example.com]'
+  }),
   proxies: listOf(networkText, 100, {
     about:
       'Address or network of a proxy or load balancer in front of the gateways. Per-address limits then apply to the client address in `X-Forwarded-For`.',
@@ -145,7 +149,10 @@ export const cluster = z.strictObject({
       'balancer can claim any client address.',
     isSettable: true
   }),
-  relays: settable(z.array(relay).max(64).default([])),
+  relays: settableList(relay, 64, {
+    about: 'The relays through which distant clients reach the gateways.',
+    example: '[{id: r1, host: relay.example.com, wsPort: 443}]'
+  }),
   faultControl: yesOrNo(false, {
     about:
       "Allows clients of the control interface to inject faults into the nodes' processes, links, disks and clocks, for `ringset chaos`.",

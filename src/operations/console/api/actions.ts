@@ -38,6 +38,8 @@ const settingsAction = z.discriminatedUnion('do', [
     do: z.literal('roll-back'),
     /** The version of the settings to restore, or 0 for the configuration file's values. */
     version: z.uint32(),
+    /** The version that the confirmed plan started from. */
+    presentVersion: z.uint32().optional(),
     deletes: z.boolean().optional()
   }),
   z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),

@@ -11,6 +11,7 @@ import type {
   NodeView,
   RaftGroupView,
   ReplicaView,
+  SettingInput,
   SetView,
   TraceEvent,
   TransferView
@@ -340,9 +341,7 @@ export interface SettingsFacts {
     readonly title: string
     readonly value: string
     readonly about: string
-    readonly input:
-      | { readonly kind: 'text' | 'number' | 'duration' | 'size' | 'yaml' }
-      | { readonly kind: 'choice'; readonly choices: readonly string[] }
+    readonly input: SettingInput
     readonly fileValue: string | null
   }[]
   /** Newest first; null while the arbiters have no leader. */
@@ -352,8 +351,12 @@ export interface SettingsFacts {
         readonly atMs: number
         readonly comment: string
         readonly changes: readonly string[]
+        /** Whether a rollback to this version would change anything. */
+        readonly canRestore: boolean
       }[]
     | null
+  /** Likewise for version 0, the configuration file. */
+  readonly canRestoreFile: boolean
 }
 
 export interface DrillReport {

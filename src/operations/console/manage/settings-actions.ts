@@ -5,17 +5,23 @@ import {
   refuseImplausible,
   settableFields,
   settingOfYaml,
+  sinkSettings,
   typedValue,
+  valueIn,
   withOverrides
 } from '@ringset/control/config'
 import { refuseDeletion } from '@ringset/node/console'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
-import type { Setting } from '@ringset/routing-table'
 import { KeyOperator } from '../../operators/key-operator.ts'
-import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
+import {
+  type Overrides,
+  type SettingsChange,
+  SettingsOperator,
+  withoutSettings
+} from '../../operators/settings-operator.ts'
 import type { SettingsAction } from '../api/actions.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
-import { changedSettings, changeText, shownValue } from './setting-changes.ts'
+import { changedSettings, changeSentence, shownValue } from './setting-changes.ts'
 
 export type Webhook = ClusterConfig['events']['webhooks'][number]
 
@@ -106,13 +112,15 @@ function editList<T>(scene: Scene, name: string, edit: (all: T[]) => T[]): Promi
   })
 }
 
+const withOperator = <T>({ place }: Scene, work: (operator: SettingsOperator) => Promise<T>) =>
+  place.withControl(control => work(new SettingsOperator(control)))
+
 async function change(
-  { place, uid = 'demo' }: Scene,
+  scene: Scene,
   write: (operator: SettingsOperator, comment: string) => Promise<SettingsChange>
 ): Promise<string> {
-  const { pending, refused } = await place.withControl(control =>
-    write(new SettingsOperator(control), `${uid}, in the console`)
-  )
+  const comment = `${scene.uid ?? 'demo'}, in the console`
+  const { pending, refused } = await withOperator(scene, operator => write(operator, comment))
   if (refused.length === 0) return pendingText(pending)
   return `Stored, but not valid with the configuration files of ${refused.join(', ')}.`
 }
@@ -127,24 +135,22 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
     const howToForce = 'To set it anyway, select "Allow an unusual value".'
     refuseImplausible(name, typedValue(name, value), howToForce)
   }
-  const { values = [] } = scene.place.parts.keeper.view().table?.settings ?? {}
-  const others = values.filter(value => value.name !== name)
-  const deletion = await deletionOf(
-    scene,
-    json === undefined ? others : [...others, { name, json }],
-    { set: json === undefined ? {} : { [name]: json }, unset: [name], comment: '' }
-  )
+  const others = withoutSettings(await withOperator(scene, operator => operator.overrides()), [
+    name
+  ])
+  const after = json === undefined ? others : { ...others, [name]: JSON.parse(json) }
+  const risks = await risksOf(scene, [name], after)
   return {
     title:
       json === undefined
         ? `Reset ${name}`
         : `Set ${name} to ${shownValue(name, JSON.parse(json)).slice(0, 200)}`,
-    action: { ...action, deletes: deletion !== undefined },
+    action: { ...action, deletes: risks.deletes },
     effects: [
       json === undefined
         ? 'The value from the configuration file applies again.'
         : 'All nodes use the value, without a restart.',
-      ...warningsOf([name], deletion)
+      ...risks.warnings
     ],
     run: () =>
       change(scene, (operator, comment) =>
@@ -157,24 +163,29 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
 
 async function rollBack(scene: Scene, action: Of<'roll-back'>): Preparation {
   const { version, deletes } = action
-  const history = await scene.place.withControl(control => new SettingsOperator(control).history())
-  const values = version === 0 ? {} : history.find(one => one.version === version)?.values
-  if (values === undefined) throw new RingsetError('SETTINGS_VERSION_UNKNOWN')
-  const names = changedSettings(history[0]?.values ?? {}, values)
-  const deletion = await deletionOf(
-    scene,
-    Object.entries(values).map(([name, value]) => ({ name, json: JSON.stringify(value) })),
-    { set: {}, unset: [], restoreVersion: version, comment: '' }
+  const { config, settings } = scene.place.parts
+  const { presentVersion, before, after } = await withOperator(scene, operator =>
+    operator.planRollback(version)
   )
+  if ((action.presentVersion ?? presentVersion) !== presentVersion) {
+    const remedy = 'Nothing was changed. Cancel, and start again to see what would change now.'
+    throw new RingsetError('SETTINGS_CHANGED', 'the settings have changed meanwhile', { remedy })
+  }
+  const names = changedSettings(before, after)
+  const risks = await risksOf(scene, names, after)
+  const valueWith = (name: string, values: Overrides) =>
+    name in values ? values[name] : valueIn(settings.file, name)
+  const hasSinks = sinkSettings.some(name => (valueIn(config, name) as unknown[]).length > 0)
   return {
     title: `Roll the settings back to version ${version}`,
-    action: { ...action, deletes: deletion !== undefined },
+    action: { ...action, presentVersion, deletes: risks.deletes },
     effects: [
-      ...names.map(name => `\`${changeText(name, values)}\``),
+      ...names.map(name => changeSentence(name, valueWith(name, before), valueWith(name, after))),
       names.length === 0
         ? 'The settings already have these values.'
         : 'All nodes use these values, without a restart. The history keeps the later versions.',
-      ...warningsOf(names, deletion)
+      ...(hasSinks ? ['Webhooks and paused sinks stay as they are.'] : []),
+      ...risks.warnings
     ],
     run: () =>
       change(scene, (operator, comment) =>
@@ -183,31 +194,39 @@ async function rollBack(scene: Scene, action: Of<'roll-back'>): Preparation {
   }
 }
 
-function warningsOf(names: readonly string[], deletion: string | undefined): string[] {
-  return [
-    ...(deletion === undefined ? [] : [`Warning: ${deletion}.`]),
-    ...(names.some(name => accessSettings.test(name))
-      ? ['Warning: a wrong value can lock you out of the console.']
-      : [])
-  ]
+/** The configuration with these overrides. Throws SETTING_INVALID. */
+function configWith({ place }: Scene, overrides: Overrides): ClusterConfig {
+  const known = Object.entries(overrides).filter(([name]) => settableFields().includes(name))
+  return withOverrides(
+    place.parts.settings.file,
+    known.map(([name, value]) => ({ name, json: JSON.stringify(value) }))
+  )
+}
+
+/** What `after` deletes sooner than `before`, if anything. */
+function deletionOf(before: ClusterConfig, after: ClusterConfig): string | undefined {
+  try {
+    refuseDeletion(before, after)
+    return undefined
+  } catch (error) {
+    return reasonOf(error)
+  }
 }
 
 /**
- * What a change would delete. Rejects with SETTING_INVALID.
- * @param overrides all settings that override the configuration file after the change.
+ * What a change of the settings `names` would delete, forbid or endanger. Rejects with
+ * SETTING_INVALID.
  */
-async function deletionOf(
-  { place }: Scene,
-  overrides: readonly Setting[],
-  asked: Parameters<SettingsOperator['extentOf']>[0]
-): Promise<string | undefined> {
-  const { config, settings } = place.parts
-  const known = overrides.filter(({ name }) => settableFields().includes(name))
-  const next = withOverrides(settings.file, known)
-  try {
-    refuseDeletion(config, next)
-    return undefined
-  } catch (error) {
-    return `${reasonOf(error)}: ${await place.withControl(control => new SettingsOperator(control).extentOf(asked))}`
-  }
+function risksOf(scene: Scene, names: readonly string[], after: Overrides) {
+  return withOperator(scene, async operator => {
+    const deletion = deletionOf(scene.place.parts.config, configWith(scene, after))
+    const warnings = [
+      ...(deletion === undefined ? [] : [`${deletion}: ${await operator.extentOf(after)}.`]),
+      ...(await operator.forbiddenBy(after)),
+      ...(names.some(name => accessSettings.test(name))
+        ? ['a wrong value can lock you out of the console.']
+        : [])
+    ]
+    return { deletes: deletion !== undefined, warnings: warnings.map(text => `Warning: ${text}`) }
+  })
 }

@@ -45,8 +45,7 @@ const hints = {
   text: '',
   number: '',
   duration: 'Such as 500 ms, 10 min or 90 d.',
-  size: 'Such as 16 KiB or 50 MB.',
-  yaml: 'In YAML, such as [first, second].'
+  size: 'Such as 16 KiB or 50 MB.'
 }
 
 function ValueField({ input, value }: Pick<Setting, 'input' | 'value'>) {
@@ -58,7 +57,7 @@ function ValueField({ input, value }: Pick<Setting, 'input' | 'value'>) {
         {...(input.kind === 'number' && { type: 'number', step: 'any' })}
         defaultValue={value === 'null' ? '' : textOf(value)}
         required
-        hint={hints[input.kind]}
+        hint={input.kind === 'yaml' ? `In YAML, such as ${input.example}` : hints[input.kind]}
       />
     )
   }
@@ -160,7 +159,7 @@ export function SettingsPage() {
   const [filter, setFilter] = useState('')
   return (
     <Loaded answer={answer}>
-      {({ version, settings, history }) => (
+      {({ version, settings, ...versions }) => (
         <div class="columns">
           <Card
             title="Settings"
@@ -176,20 +175,20 @@ export function SettingsPage() {
           >
             <SettingGroups settings={settings} filter={filter} />
           </Card>
-          <History history={history} />
+          <History {...versions} />
         </div>
       )}
     </Loaded>
   )
 }
 
-function History({ history }: Pick<SettingsFacts, 'history'>) {
+function History({ history, canRestoreFile }: Pick<SettingsFacts, 'history' | 'canRestoreFile'>) {
   const rollBack = (version: number) => (
     <ActionButton action={{ do: 'roll-back', version }} label={`Roll back to version ${version}`}>
       Roll back
     </ActionButton>
   )
-  const rows = (history ?? []).map(({ version, atMs, changes, comment }, i) => [
+  const rows = (history ?? []).map(({ version, atMs, changes, comment, canRestore }) => [
     version,
     moment(atMs),
     <div key="changes" class="value">
@@ -200,7 +199,7 @@ function History({ history }: Pick<SettingsFacts, 'history'>) {
       ))}
       <p class="note">{comment}</p>
     </div>,
-    i > 0 && rollBack(version)
+    canRestore && rollBack(version)
   ])
   return (
     <Card title="History">
@@ -208,7 +207,11 @@ function History({ history }: Pick<SettingsFacts, 'history'>) {
         label="versions"
         columns={['Version', 'Time', 'Change', '#']}
         empty={history ? 'The settings have never been changed.' : 'The arbiters do not respond.'}
-        rows={rows.length === 0 ? [] : [...rows, [0, '', 'The configuration file', rollBack(0)]]}
+        rows={
+          rows.length === 0
+            ? []
+            : [...rows, [0, '', 'The configuration file', canRestoreFile && rollBack(0)]]
+        }
       />
     </Card>
   )

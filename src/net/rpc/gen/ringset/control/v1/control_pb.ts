@@ -2662,7 +2662,7 @@ export type ChangeSettingsRequest = Message<"ringset.control.v1.ChangeSettingsRe
   set: { [key: string]: string };
   /** Fields for which the configuration files apply again. */
   unset: string[];
-  /** Start from the values of this version instead of the present one; 0 has none. */
+  /** Start from the values of this version instead of the present one; 0 has none. Webhooks and paused sinks stay as they are. */
   restoreVersion?: bigint | undefined;
   /** The reason, at most 256 bytes. */
   comment: string;
