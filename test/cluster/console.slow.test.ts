@@ -5,7 +5,7 @@ import { RingsetError } from '@ringset/base'
 import type { ClusterConfigInput } from '@ringset/control/config'
 import { consoleSecret, createToken, operatorOrigin } from '@ringset/net'
 import type { Task } from '@ringset/operations/console-api'
-import { KeyOperator, SettingsOperator } from '@ringset/operations/operators'
+import { KeyOperator, SettingsOperator, TenantOperator } from '@ringset/operations/operators'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startSingleConsole } from '../support/console.ts'
 import { eventually } from '../support/eventually.ts'
@@ -232,4 +232,20 @@ describe('the console with sign-in', () => {
     expect((await guarded.send('/console/')).status).toBe(404)
     expect((await guarded.send('/v1/sign-in')).status).toBe(200)
   })
+})
+
+it('takes the typed id of a tenant without slots, unless it is unknown or erased', async () => {
+  const { control } = demo.test.cluster
+  await new TenantOperator(control).declareSeparator('=')
+  for (const tenant of ['acme', 'gone']) await control.api.createTenant({ tenant, adopt: true })
+  await control.api.eraseTenant({ tenant: 'gone' })
+  const issue = async (asked: object) => (await demo.call('ann', 'issue', asked)).text
+  const keyOf = (tenant: string) =>
+    issue({ do: 'key', name: tenant, scopes: ['users:read'], tenant, days: 0 })
+  expect(JSON.parse((await demo.call('ann', 'choices')).text).tenantSeparator).toBe('=')
+  expect(await keyOf('acme')).toContain('rsk_')
+  expect(await keyOf('typo')).toContain('TENANT_UNKNOWN')
+  expect(await keyOf('gone')).toContain('TENANT_ERASED')
+  const link = { do: 'team-link', limit: 1, days: 1, prefix: 'typo=' }
+  expect(await issue(link)).toContain('TENANT_UNKNOWN')
 })

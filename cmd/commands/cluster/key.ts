@@ -9,12 +9,7 @@ import {
   withControl,
   wordList
 } from '@ringset/operations/cli'
-import {
-  type KeyChange,
-  KeyOperator,
-  keyNameOrId,
-  TenantOperator
-} from '@ringset/operations/operators'
+import { type KeyChange, KeyOperator, keyNameOrId } from '@ringset/operations/operators'
 import {
   clean,
   endText,
@@ -120,18 +115,9 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   }
   const expiresAtMs = expires === undefined ? 0 : Date.now() + expires
   const created = await withControl(options, async control => {
-    // The arbiters know only the tenants with slots, and would accept any other well-formed id.
-    if (tenant !== '' && (await new TenantOperator(control).separator())) {
-      const { state } = await control.api.getTenant({ tenant })
-      if (state.startsWith('eras')) throw new RingsetError('TENANT_ERASED')
-    }
-    return await new KeyOperator(control).create({
-      name,
-      scopes,
-      tenant,
-      expiresAtMs,
-      callsPerSecond
-    })
+    const keys = new KeyOperator(control)
+    await keys.requireTenant(tenant)
+    return await keys.create({ name, scopes, tenant, expiresAtMs, callsPerSecond })
   })
   const { secret, key, pending } = created
   if (options.json) return printJson({ key: secret, ...shown(key), pending })

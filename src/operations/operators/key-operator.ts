@@ -25,9 +25,11 @@ export function keyNameOrId(typed: string): string {
 
 /** Creates, lists and revokes the server API keys. */
 export class KeyOperator {
+  readonly #cluster: ClusterControl
   readonly #arbiters: ArbiterCalls<ControlClient>
 
   constructor(cluster: ClusterControl, timeoutMs = operatorTimeoutMs) {
+    this.#cluster = cluster
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
   }
 
@@ -48,6 +50,16 @@ export class KeyOperator {
     const key = { ...permissions, scopes, hash: hashOfApiKey(secret), createdAtMs: Date.now() }
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.addApiKey(key))
     return { secret, key, pending: await this.#arbiters.spread(epoch) }
+  }
+
+  /**
+   * Checks a tenant that a person has typed, because the arbiters know only those with slots, and
+   * accept any other well-formed id. Throws TENANT_UNKNOWN and TENANT_ERASED.
+   */
+  async requireTenant(tenant: string): Promise<void> {
+    if (tenant === '' || (await this.#arbiters.table()).tenantSeparator === undefined) return
+    const { state } = await this.#cluster.api.getTenant({ tenant })
+    if (state === 'erasing' || state === 'erased') throw new RingsetError('TENANT_ERASED')
   }
 
   /** Throws API_KEY_UNKNOWN. */

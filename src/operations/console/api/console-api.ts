@@ -153,7 +153,10 @@ export type ListedLink = ApiResponse<'listTeamLinks'>['links'][number]
 /** The options available in forms. */
 export interface Choices {
   readonly scopes: Readonly<Record<string, string>>
+  /** The tenants with slots of their own. */
   readonly tenants: readonly { readonly id: string; readonly prefix: string }[]
+  /** If it is set, there may be thousands of other tenants, so forms ask for an id. */
+  readonly tenantSeparator?: string | undefined
   readonly webhooks: readonly {
     readonly id: string
     readonly host: string

@@ -4,6 +4,7 @@ import { withOverrides } from '@ringset/control/config'
 import { PublicHttpClient } from '@ringset/net/http'
 import type { ApiResponse } from '@ringset/net/rpc'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
+import { tenantOf } from '@ringset/routing-table'
 import { keyIdOf } from '@ringset/routing-table/access'
 import { mailAddressOf } from '@ringset/services/accounts'
 import { KeyOperator } from '../../operators/key-operator.ts'
@@ -37,6 +38,9 @@ export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
     case 'reset':
       return personal(await api.resetAccount(asked))
     case 'team-link': {
+      // The API accepts the prefix of a tenant that was never added, but here it is a typo.
+      const tenant = tenantOf(asked.prefix, scene.place.parts.keeper.view().table)?.id ?? ''
+      await scene.place.withControl(control => new KeyOperator(control).requireTenant(tenant))
       const { code } = await api.createTeamLink({ ...asked, ttlSeconds: asked.days * daySeconds })
       return { secret: `${page}#team=${code}`, note: 'Anyone who has this link can join.' }
     }
@@ -60,7 +64,11 @@ async function createKey(
   }
   const title = `Create the API key ${name} with the scopes ${scopes.join(', ')}`
   const { secret, pending } = await place.audited(actor, title, async () => {
-    const created = await place.withControl(control => new KeyOperator(control).create(permissions))
+    const created = await place.withControl(async control => {
+      const keys = new KeyOperator(control)
+      await keys.requireTenant(tenant)
+      return await keys.create(permissions)
+    })
     const ownKeys = place.routes.records.collection(operatorRecords.ownKey)
     if (uid === undefined) return created
     await ownKeys.put(uid, created.key.hash, 0)

@@ -128,10 +128,11 @@ export async function choices({ parts, routes }: ConsoleHost): Promise<Choices> 
     const creation = findCreation(parts.keeper.view().table, 'sink', record)
     return { ...filters, creation, host: found ? new URL(found.value.url).host : '' }
   })
-  const { tenants = [] } = parts.keeper.view().table ?? {}
+  const { tenants = [], tenantSeparator } = parts.keeper.view().table ?? {}
   return {
     scopes: apiScopes,
     tenants: tenants.map(({ id, prefix }) => ({ id, prefix })),
+    tenantSeparator,
     webhooks: await Promise.all(webhooks)
   }
 }

@@ -165,11 +165,25 @@ export function Field({
 }
 
 /**
- * A tenant selector, hidden if the cluster has no tenants.
+ * A tenant selector, hidden if the cluster has no tenants. With a separator, the id is typed.
  * @param none the label of the empty option.
  */
 export function TenantField({ by, none }: { readonly by: 'id' | 'prefix'; readonly none: string }) {
-  const { tenants = [] } = useRead('choices', 60_000).value ?? {}
+  const { tenants = [], tenantSeparator } = useRead('choices', 60_000).value ?? {}
+  const [id, setId] = useState('')
+  if (tenantSeparator !== undefined) {
+    const prefix = tenants.find(one => one.id === id)?.prefix ?? (id && id + tenantSeparator)
+    return (
+      <>
+        <Field
+          label="Tenant"
+          placeholder={none}
+          onInput={({ currentTarget }) => setId(currentTarget.value.trim())}
+        />
+        <input type="hidden" name="tenant" value={{ id, prefix }[by]} />
+      </>
+    )
+  }
   if (tenants.length === 0) return null
   return (
     <label>

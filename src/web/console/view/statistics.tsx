@@ -73,7 +73,8 @@ export function StatisticsPage({ now }: { readonly now: Overview }) {
   const [failure, setFailure] = useState<Failure | undefined>(undefined)
   const query = `${new URLSearchParams(choice)}`
   const answer = useRead('statistics', refreshMs, query)
-  const tenants = useRead('choices', refreshMs).value?.tenants.map(({ id }) => id) ?? []
+  const choices = useRead('choices', refreshMs).value
+  const tenants = choices?.tenants.map(({ id }) => id) ?? []
   const sets = [...now.sets.map(({ id }) => id), ...(answer.value?.sets ?? []), choice.set]
   const filter = (name: 'set' | 'tenant', label: string, ids: readonly string[]) => (
     <label>
@@ -108,7 +109,21 @@ export function StatisticsPage({ now }: { readonly now: Overview }) {
           ))}
         </fieldset>
         {filter('set', 'Set', sets)}
-        {tenants.length > 0 && filter('tenant', 'Tenant', tenants)}
+        {choices?.tenantSeparator === undefined ? (
+          tenants.length > 0 && filter('tenant', 'Tenant', tenants)
+        ) : (
+          <label>
+            Tenant
+            <input
+              placeholder="all"
+              autocapitalize="none"
+              spellcheck={false}
+              onChange={({ currentTarget }) =>
+                choose({ ...choice, tenant: currentTarget.value.trim() })
+              }
+            />
+          </label>
+        )}
         <button
           type="button"
           class="button"
