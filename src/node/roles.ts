@@ -654,6 +654,7 @@ function routerLimits(config: ClusterConfig, view: () => TableView) {
     hasTeamPresence: config.directory.presence === 'team',
     isolatesTenants: config.cluster.isolateTenants !== false,
     sharedBots: config.cluster.sharedBots,
+    operators: [...config.entry.administrators, ...config.entry.viewers],
     policy: policyOf(config, view),
     storedBytesPerUser: config.limits.storedBytesPerUser,
     retention: config.retention,

@@ -3,7 +3,8 @@
  *
  * A logic client talks to the routers directly, and they trust it like a node's own services. Its
  * certificate can instead name a tenant and scopes, like an API key. The node that hosts the router
- * then passes each request through `confine`, before the router sees it.
+ * then passes each request through `confine`, before the router sees it. It marks the request
+ * of a tenant's client, so that the router can add the checks that need its rows, such as bans.
  *
  * Invariant: a request is refused unless this file has a rule for its kind. A rule names every uid,
  * group and room that the request reads or changes.
@@ -136,8 +137,17 @@ export function confine(
   const { uids = [], sessions = [], names = [], limited } = demand
   const all = [...uids.filter(uid => uid !== ''), ...sessions.flatMap(namesIn), ...names]
   if (tenant && all.some(name => tenantOf(name, table)?.id !== id)) return 'OUTSIDE_TENANT'
-  return limited ? ({ ...request, payload: { ...request.payload, ...limited } } as Packet) : request
+  const served = limited
+    ? ({ ...request, payload: { ...request.payload, ...limited } } as Packet)
+    : request
+  return tenant ? Object.assign({ confinedPrefix: tenant.prefix }, served) : served
 }
+
+/** The mark exists only in memory, so a peer can neither set nor omit it. */
+type Confined = Packet & { readonly confinedPrefix?: string | undefined }
+
+/** The prefix of the tenant to which the sender of a request is confined, if there is one. */
+export const confinedPrefixOf = (request: Confined): string | undefined => request.confinedPrefix
 
 /** A malformed session belongs to no tenant. */
 function namesIn(session: string): readonly string[] {

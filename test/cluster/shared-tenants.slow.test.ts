@@ -75,6 +75,8 @@ it('a separator is declared once, and captures no existing name', async () => {
   expect(await codeOf(api().createTenant({ tenant: 'acme' }))).toBe('TENANT_SEPARATOR_MISSING')
   await api().sendMessage({ from: 'mary.jane', to: 'bob', text: 'hello' })
   await expect(cli.json('tenant', 'separator', '.')).rejects.toThrow(/mary\.jane/)
+  await api().updateRoom({ room: 'north=lobby', keep: 5 })
+  await expect(cli.json('tenant', 'separator', '=')).rejects.toThrow(/north=lobby/)
   await cli.json('tenant', 'add', 'old', '--prefix', 'old-')
   await cli.json('tenant', 'separator', '/')
   await expect(cli.json('tenant', 'separator', '|')).rejects.toThrow(/cannot change/)
@@ -87,7 +89,9 @@ it('adding tenants leaves the routing table as it is', async () => {
   const sizeBytes = await sizeOfTable()
   const ids = Array.from({ length: 250 }, (_, i) => `many${i}`)
   for (let i = 0; i < ids.length; i += 10)
-    await Promise.all(ids.slice(i, i + 10).map(tenant => api().createTenant({ tenant })))
+    await Promise.all(
+      ids.slice(i, i + 10).map(tenant => api().createTenant({ tenant, adopt: i > 0 }))
+    )
   expect(await sizeOfTable()).toBe(sizeBytes)
   const pages = await Array.fromAsync(pagesOf(page => api().listTenants(page)))
   expect(pages.flatMap(({ tenants }) => tenants.map(one => one.tenant))).toEqual(
@@ -98,6 +102,8 @@ it('adding tenants leaves the routing table as it is', async () => {
 it('a new tenant takes neither the id nor the names of others', async () => {
   await api().createGroup({ group: 'early/team', owner: 'bob' })
   await api().updateProfile({ uid: 'prior/ann', name: 'Ann' })
+  await api().updateRoom({ room: 'hall/lobby', keep: 5 })
+  expect(await codeOf(api().createTenant({ tenant: 'hall' }))).toBe('TENANT_HAS_NAMES')
   const ids = ['early', 'prior', 'many1', 'old', 'old-x', 'Acme', 'none', 'a/b', 'a'.repeat(32)]
   expect(await Promise.all(ids.map(tenant => codeOf(api().createTenant({ tenant }))))).toEqual([
     ...Array(2).fill('TENANT_HAS_NAMES'),

@@ -30,6 +30,7 @@ beforeAll(async () => {
       tenants: [{ id: 'old', prefix: 'old-', slots: 4 }],
       sharedBots: [bot, 'acme/own:bot']
     },
+    entry: { signIn: 'accounts', administrators: ['old-listed'] },
     directory: { unknownUsers: 'allow' },
     permissions: {
       default: 'all',
@@ -78,7 +79,7 @@ it('a shared bot serves two tenants, which still cannot meet', async () => {
   )
 
   const settings = { joining: 'open', history: 'all', reading: 'anyone' }
-  await api().createGroup({ group: bot, owner: 'bob', settings })
+  await api().createGroup({ group: bot, owner: 'bob', settings, exact: true })
   const kim = await connected('acme/kim')
   const attempts = [
     kim.send({ to: 'beta/kim' }, 'a'),
@@ -163,4 +164,77 @@ it('a back end with scopes makes only their calls', async () => {
     code === 'SCOPE_MISSING' ? [] : `${name} ${code}`
   )
   expect(allowed).toEqual(['append ok', 'sequence ok', 'roomInfo ok'])
+})
+
+it("a tenant's back end cannot write as a banned user", async () => {
+  await api().createTenant({ tenant: 'firm' })
+  const client = await confinedClient('of-firm', '--tenant', 'firm')
+  const [uid, to, group] = ['firm/bad', 'firm/ann', 'firm/team']
+  await client.group(group).create({ members: [to, uid] })
+  const { msgid } = await client.append({ uid, to, body: 'spam' })
+  await api().banUser({ uid, exact: true })
+  const writes = [
+    client.append({ uid, to, body: 'more' }),
+    client.append({ uid, group, body: 'more' }),
+    client.edit({ uid, to, msgid, body: 'more' }),
+    client.publish({ room: 'firm/hall', uid, body: 'more' }),
+    client.group('firm/new', { uid }).create()
+  ]
+  expect(await Promise.all(writes.map(codeOf))).toEqual(Array(5).fill('BANNED'))
+  await client.recall({ uid, to, msgid })
+  await client.history(uid, { to }, 1, 10)
+  await client.group(group).remove([uid])
+})
+
+it("a tenant's back end cannot lock an operator out", async () => {
+  const client = await confinedClient('of-old', '--tenant', 'old')
+  await api().inviteAccount({ uid: 'old-boss', role: 'administrator' })
+  for (const uid of ['old-listed', 'old-boss']) {
+    const changes = [client.ban(uid), client.signOut(uid), client.kick(uid)]
+    expect(await Promise.all(changes.map(codeOf)), uid).toEqual(Array(3).fill('SCOPE_MISSING'))
+  }
+  expect(await client.ban('old-member')).toBe(true)
+})
+
+async function erase(tenant: string): Promise<void> {
+  await api().eraseTenant({ tenant })
+  const stateOf = async () => (await api().getTenant({ tenant })).state
+  await expect.poll(stateOf, { timeout: 120_000, interval: 200 }).toBe('erased')
+}
+
+it('an erased tenant has no back end, and gets no new data', async () => {
+  await api().createTenant({ tenant: 'gone' })
+  const client = await confinedClient('of-gone', '--tenant', 'gone')
+  await erase('gone')
+  expect(allAre(await outcomesOf(client, 'gone/'))).toEqual(['TENANT_ERASED'])
+  const writes = [
+    api().sendMessage({ from: 'shop', to: 'gone/ann', text: 'late' }),
+    api().createGroup({ group: 'gone/late', owner: 'bob', exact: true }),
+    api().updateRoom({ room: 'gone/hall', keep: 5 })
+  ]
+  expect(await Promise.all(writes.map(codeOf))).toEqual([
+    'UID_RETIRED',
+    'TENANT_ERASED',
+    'TENANT_ERASED'
+  ])
+})
+
+it("a tenant's erasure covers what a shared bot has told its users", async () => {
+  await api().createTenant({ tenant: 'left' })
+  const users = ['left/ann', 'left/earlier', 'beta/stays']
+  for (const to of users) await api().sendMessage({ from: bot, to, text: 'your salary' })
+  await api().sendMessage({ from: 'beta/stays', to: 'left/ann', text: 'mine' })
+  await api().eraseUser({ uid: 'left/earlier', exact: true })
+  const stateOf = async () => (await api().getErasure({ uid: 'left/earlier', exact: true })).state
+  await expect.poll(stateOf, { timeout: 60_000 }).toBe('finished')
+  await erase('left')
+  const textsOf = async (uid: string, to: string) =>
+    (await api().listMessages({ uid, to })).messages.map(({ text }) => text)
+  expect(await Promise.all(users.map(to => textsOf(bot, to)))).toEqual([
+    [''],
+    [''],
+    ['your salary']
+  ])
+  expect(await textsOf('beta/stays', 'left/ann')).toEqual(['mine'])
+  expect(await api().getTenant({ tenant: 'left' })).toMatchObject({ erasedUsers: 1 })
 })

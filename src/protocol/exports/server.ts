@@ -3,7 +3,7 @@
  * as JSON, and the list of all collections.
  */
 
-export { type Confinement, clientScopes, confine } from '../confinement.ts'
+export { type Confinement, clientScopes, confine, confinedPrefixOf } from '../confinement.ts'
 export { withBase64 } from '../content/content-json.ts'
 export { hopFolderVariable, type MessageHop, messageHops } from '../content/message-hop.ts'
 export { guestLimits } from '../guests/guest-kinds.ts'

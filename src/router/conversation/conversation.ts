@@ -20,6 +20,7 @@ import { retentionSubject } from './retention/retention.ts'
 import { firstAfter, isPiece } from './retention/state/bases.ts'
 import type { RouterState } from './router-state.ts'
 import { syncSubject } from './sync/sync.ts'
+import { confinedRefusal } from './tenants/leader/confined-clients.ts'
 import { tenantsSubject } from './tenants/tenants.ts'
 import type { SharesOf, SubjectTerm } from './term.ts'
 import { threadsSubject } from './threads/threads.ts'
@@ -62,6 +63,7 @@ export function leaderRules(term: ModuleTerm): LeaderRules {
   const { machine, rows, limits } = term
   return {
     isOutsideTenant: request => isOutsideTenant(term, request),
+    confinedRefusal: (request, prefix) => confinedRefusal(term, request, prefix),
     settleAppend: (caller, request, result) => term.appends.settle(caller, request, result),
     planMessage: (message, route) => term.plans.ofMessage(message, route),
     slotsOfGroup: group => machine.groups.info(rows, group).slots,

@@ -22,6 +22,7 @@ import {
   packet,
   priorities
 } from '@ringset/protocol/packets'
+import { confinedPrefixOf } from '@ringset/protocol/server'
 import type { RaftMessage, ReplicaApi, StateMachine } from '@ringset/raft'
 import {
   DamageGuard,
@@ -278,8 +279,13 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     if (fence.state !== 'open' && needsOpenSet(received)) {
       throw closedError(this.#options, fence)
     }
+    // A follower's rows may be stale, and it serves no such request anyway.
+    const prefix = confinedPrefixOf(received)
+    const isChecked = prefix !== undefined && this.#replica.leading()
+    const refusal = isChecked ? this.term.rules.confinedRefusal(received, prefix) : undefined
     const take = this.#running.packets[received.kind]
-    if (take !== undefined) take(from, received as never)
+    if (refusal !== undefined) replies.error(from, received, refusal)
+    else if (take !== undefined) take(from, received as never)
     else if (received.kind === 'RAFT') this.#onRaft(from, received)
     else if (isRequest(received)) this.#onRequest(from, received as Packet<HandledKind>)
     else if (isAnswer(received)) this.#onAnswer(from, received)

@@ -35,6 +35,8 @@ export interface RouterLimits {
   readonly isolatesTenants: boolean
   /** The bots that serve all tenants. */
   readonly sharedBots: readonly string[]
+  /** The administrators and viewers that the configuration lists. */
+  readonly operators: readonly string[]
   /** The namespaces, which decide what former members may read. */
   readonly policy: Policy
   /** The maximum total size of one user's stored messages. 0 means no limit. */
@@ -114,6 +116,7 @@ export const defaultRouterLimits: RouterLimits = {
   hasTeamPresence: false,
   isolatesTenants: false,
   sharedBots: [],
+  operators: [],
   policy: openPolicy,
   storedBytesPerUser: 0,
   retention: {

@@ -27,8 +27,15 @@ type Step = (
   context: ServiceContext,
   tenant: TenantState,
   position: string,
-  signal: AbortSignal
+  signal: AbortSignal,
+  isCounted: boolean
 ) => Promise<Progress>
+
+/**
+ * Precedes a position whose page has been counted. The count is saved before the page is deleted,
+ * because a run that continues after a failover no longer finds the deleted names.
+ */
+const counted = '\n'
 
 /** The names of one page, and how many of them are deleted concurrently. */
 const pageNames = 16
@@ -83,7 +90,9 @@ async function erasePage(
   signal: AbortSignal
 ): Promise<Erasure> {
   const { step, position, users, groups } = tenant.erasure!
-  const done = await steps[step](context, tenant, position, signal)
+  const isCounted = position.startsWith(counted)
+  const at = isCounted ? position.slice(counted.length) : position
+  const done = await steps[step](context, tenant, at, signal, isCounted)
   return {
     step:
       done.next === undefined ? tenantErasureSteps[tenantErasureSteps.indexOf(step) + 1]! : step,
@@ -101,32 +110,54 @@ async function inBatches(names: string[], visit: (name: string) => Promise<unkno
 const pageOf = (context: ServiceContext, tenant: TenantState, of: NameQuery['of'], at: string) =>
   scanNames(context, { of, tenant, enough: pageNames }, at)
 
-/** Resolves when the users are erased, with the number of those who were not before. */
-async function eraseUsers(context: ServiceContext, uids: string[], signal: AbortSignal) {
-  const backend = context.asBackend()
+/** The number of users who are not erased yet. */
+async function countUsers(context: ServiceContext, uids: string[]): Promise<number> {
   let count = 0
   await inBatches([...new Set(uids)], async uid => {
+    if ((await context.asBackend().erasure(uid)).state !== 'finished') count++
+  })
+  return count
+}
+
+/** Resolves when the users are erased. */
+async function eraseUsers(
+  context: ServiceContext,
+  tenant: TenantState,
+  uids: string[],
+  signal: AbortSignal
+) {
+  const hasSharedBots = context.config.cluster.sharedBots.length > 0
+  const backend = context.asBackend()
+  await inBatches([...new Set(uids)], async uid => {
     let erasure = await backend.erasure(uid)
-    if (erasure.state !== 'finished') count++
     if (erasure.state === 'none')
       await new Creations(context).around(uid, true, () => backend.eraseUser(uid))
+    // An erasure before the tenant's has kept the messages of shared bots. `version` is a time.
+    else if (
+      hasSharedBots &&
+      erasure.state === 'finished' &&
+      erasure.finishedAtMs! < tenant.version
+    ) {
+      await backend.eraseUser(uid)
+      erasure = await backend.erasure(uid)
+    }
     while (erasure.state !== 'finished' || erasure.isPartial) {
       await sleep(pollMs, undefined, { signal })
       erasure = await backend.erasure(uid)
     }
   })
-  return count
 }
 
 const steps: Record<Erasure['step'], Step> = {
   access: async () => ({}),
   // Groups come first, because erasing their owners would pass them on.
-  async groups(context, tenant, position) {
+  async groups(context, tenant, position, _, isCounted) {
     const { names, next } = await pageOf(context, tenant, 'groups', position)
+    if (!isCounted && names.length > 0) return { next: counted + position, groups: names.length }
     await inBatches(names, name =>
       context.asBackend().group(name).delete().catch(ignoring('GROUP_NOT_FOUND'))
     )
-    return { next, groups: names.length }
+    return { next }
   },
   async rooms(context, tenant, position) {
     const { names, next } = await pageOf(context, tenant, 'rooms', position)
@@ -134,15 +165,21 @@ const steps: Record<Erasure['step'], Step> = {
     return { next }
   },
   // An invited person has an account, and perhaps nothing else.
-  async accounts(context, { prefix }, position, signal) {
-    const page = await context.accounts.list(position || undefined, prefix)
+  async accounts(context, tenant, position, signal, isCounted) {
+    const page = await context.accounts.list(position || undefined, tenant.prefix)
     if (page.isPartial) throw new RingsetError('SET_UNAVAILABLE')
     const uids = page.accounts.map(({ uid }) => uid)
-    return { next: page.next, users: await eraseUsers(context, uids, signal) }
+    const users = isCounted ? 0 : await countUsers(context, uids)
+    if (users > 0) return { next: counted + position, users }
+    await eraseUsers(context, tenant, uids, signal)
+    return { next: page.next }
   },
-  async users(context, tenant, position, signal) {
+  async users(context, tenant, position, signal, isCounted) {
     const { names, next } = await pageOf(context, tenant, 'owners', position)
-    return { next, users: await eraseUsers(context, names, signal) }
+    const users = isCounted ? 0 : await countUsers(context, names)
+    if (users > 0) return { next: counted + position, users }
+    await eraseUsers(context, tenant, names, signal)
+    return { next }
   },
   links: async (context, { prefix }, position) => ({
     next: await new TeamLinks(context).deleteOlder(prefix, Infinity, position || undefined)

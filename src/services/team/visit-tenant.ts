@@ -3,6 +3,7 @@ import { parseSession } from '@ringset/protocol'
 import { EmptySlots, userDataPage } from '@ringset/protocol/packets'
 import { type RoutingTable, slotOfKey, slotTotal, tenantOf } from '@ringset/routing-table'
 import type { ServiceContext } from '../foundation/context/context.ts'
+import { scanNames } from '../foundation/tenants/name-scan.ts'
 import { TenantStore } from '../foundation/tenants/tenant-store.ts'
 import { TeamLinks } from './team-links.ts'
 
@@ -29,6 +30,7 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
   const { table } = context.table()
   if (table === undefined || table.epoch < reindexEpoch) throw new RingsetError('NO_TABLE')
   if (position.startsWith('links ')) return await visitLinks(context, visit)
+  if (position.startsWith('rooms ')) return await visitRooms(context, visit)
   const { first, end } = separator
     ? { first: 0, end: slotTotal(table) }
     : slotsOfPrefix(table, prefix)
@@ -68,7 +70,8 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
     if (after === '') groups = !groups
     while (empty.has(slot)) slot++
   }
-  const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : 'links '
+  const nextPart = separator ? 'rooms ' : 'links '
+  const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : nextPart
   return {
     ...page,
     newHandles: Object.fromEntries(newHandles),
@@ -79,6 +82,16 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
   }
 }
 
+const noNames = { users: [], groups: [], dividedGroups: [], newHandles: {}, takenHandles: {} }
+
+/** Rooms that a separator would capture count as groups. Only those with settings are stored. */
+async function visitRooms(context: ServiceContext, visit: Visit) {
+  const position = visit.position.slice('rooms '.length)
+  const { names, next } = await scanNames(context, { of: 'rooms' }, position)
+  const groups = names.filter(name => isVisited(name, visit, context.table().table!))
+  return { ...noNames, groups, invited: [], next: next === undefined ? 'links ' : `rooms ${next}` }
+}
+
 /**
  * The last pages of a visit cover invitation links. A change of the tenant deletes its team links,
  * and its plan counts the unused personal links.
@@ -87,8 +100,7 @@ async function visitLinks(context: ServiceContext, visit: Visit) {
   const { prefix, position, reindexEpoch } = visit
   const after = position.slice('links '.length) || undefined
   const pageOf = (invited: string[], next: string | undefined) => {
-    const names = { users: [], groups: [], dividedGroups: [], newHandles: {}, takenHandles: {} }
-    return { ...names, invited, next: next === undefined ? '' : `links ${next}` }
+    return { ...noNames, invited, next: next === undefined ? '' : `links ${next}` }
   }
   if (reindexEpoch > 0) {
     const { splits, tenants } = context.table().table!

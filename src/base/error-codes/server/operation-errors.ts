@@ -108,7 +108,7 @@ export const operationErrors = {
   ),
   TENANT_HAS_NAMES: refusal(
     916,
-    'Existing users or groups would join a tenant.',
+    'Existing users, groups or rooms would join a tenant.',
     'Choose another id or separator. To make them part of a new tenant, pass `adopt` or `--adopt`.'
   ),
   TENANT_ERASED: refusal(

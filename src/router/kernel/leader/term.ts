@@ -8,6 +8,7 @@
  * and `calls` refuse everything, and its tasks are cancelled.
  */
 
+import type { ErrorCode } from '@ringset/base'
 import type { EndpointId } from '@ringset/protocol'
 import type { BaseCursor, Packet } from '@ringset/protocol/packets'
 import type { ReadPlan } from '@ringset/raft'
@@ -48,6 +49,8 @@ export interface KernelTerm extends KernelHost {
 export interface LeaderRules {
   /** Whether a request names a user or a conversation outside its caller's tenant. */
   isOutsideTenant(request: Packet): boolean
+  /** The reason to refuse a request of a logic client that is confined to this prefix, if any. */
+  confinedRefusal(request: Packet, prefix: string): ErrorCode | undefined
   /** Answers an APPEND with the result of its command. */
   settleAppend(caller: EndpointId, request: Packet<'APPEND'>, result: unknown): void
   /** The plan that prefetches the rows for applying and delivering a message. */

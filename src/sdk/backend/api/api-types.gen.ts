@@ -2594,7 +2594,7 @@ export interface TenantRequest {
 export interface CreateTenantRequest {
   /** Its id: 1 to 31 characters from `a-z 0-9 _ -`. It never changes. */
   readonly tenant: string
-  /** Whether existing users and groups with its prefix may become part of it. */
+  /** Whether existing users, groups and rooms with its prefix may become part of it. */
   readonly adopt?: boolean | undefined
   /** See `UpdateTenantRequest`. */
   readonly quotaBytes?: number | undefined

@@ -185,7 +185,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "TENANT_UNKNOWN": (160, False, False, "The cluster has no such tenant.", "`ringset tenant list` shows the tenants. `ringset tenant add` adds one."),
     "TENANT_OVERLAPS": (912, False, False, "The name is already taken, or the prefix overlaps with that of another tenant.", "`ringset tenant list` shows the prefixes, including those of removed tenants. Choose another name or prefix."),
     "TENANT_SEPARATOR_MISSING": (915, False, False, "The cluster has not declared the character that ends the tenant in a name.", "Run `ringset tenant separator /` once, or set `cluster.tenantSeparator` before the first start."),
-    "TENANT_HAS_NAMES": (916, False, False, "Existing users or groups would join a tenant.", "Choose another id or separator. To make them part of a new tenant, pass `adopt` or `--adopt`."),
+    "TENANT_HAS_NAMES": (916, False, False, "Existing users, groups or rooms would join a tenant.", "Choose another id or separator. To make them part of a new tenant, pass `adopt` or `--adopt`."),
     "TENANT_ERASED": (917, False, False, "The tenant is erased, or is being erased.", "An erasure cannot be undone, and the id is never reused. Add a tenant with another id."),
     "TOO_MANY_TENANTS": (913, False, False, "The cluster has no slot numbers left for another tenant.", "Add the tenant without `--prefix`, so that it needs no slots. A removed tenant can also be added again with its original prefix."),
     "TENANT_IN_USE": (914, False, False, "The tenant still has API keys, or was declared in the initial configuration.", "Revoke its keys with `ringset app key revoke`. A tenant declared in the initial configuration cannot be removed."),

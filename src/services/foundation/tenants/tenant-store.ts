@@ -32,7 +32,7 @@ import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
 import { readAvailable, type Sets } from '../records/sets.ts'
-import { scanNames } from './name-scan.ts'
+import { type NameQuery, scanNames } from './name-scan.ts'
 
 export type TenantState = TenantName & StoredTenant
 
@@ -94,7 +94,7 @@ export class TenantStore {
   /**
    * Adds a tenant without slots. Rejects with TENANT_SEPARATOR_MISSING, BAD_REQUEST,
    * TENANT_OVERLAPS and TENANT_HAS_NAMES.
-   * @param adopts whether users and groups with its prefix may exist already.
+   * @param adopts whether users, groups and rooms with its prefix may exist already.
    */
   async create(id: string, limits: TenantLimits, adopts: boolean): Promise<TenantState> {
     const table = this.#table()
@@ -247,19 +247,20 @@ export class TenantStore {
   }
 
   async #anyName(tenant: TenantName): Promise<string | undefined> {
-    const first = async (of: 'owners' | 'groups'): Promise<string | undefined> => {
+    const first = async (of: NameQuery['of']): Promise<string | undefined> => {
       const read = (position: string) =>
         scanNames(this.#context, { of, tenant, enough: 1 }, position)
       for await (const { names } of pagesAfter(read, '')) if (names.length > 0) return names[0]
       return undefined
     }
     const invited = this.#context.accounts.list(undefined, tenant.prefix)
-    const [user, group, { accounts }] = await Promise.all([
+    const [user, group, room, { accounts }] = await Promise.all([
       first('owners'),
       first('groups'),
+      first('rooms'),
       invited
     ])
-    return user ?? group ?? accounts[0]?.uid
+    return user ?? group ?? room ?? accounts[0]?.uid
   }
 
   /**

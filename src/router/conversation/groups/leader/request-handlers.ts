@@ -1,10 +1,10 @@
 import { RingsetError } from '@ringset/base'
-import { type EndpointId, isBackEnd, isGroup } from '@ringset/protocol'
+import { type EndpointId, isBackEnd, isGroup, namesOfSession } from '@ringset/protocol'
 import { type GroupChange, type Packet, triedChange } from '@ringset/protocol/packets'
 import type { StorageQuota } from '#conversation/retention/leader/storage-quota.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
-import { isErased } from '#conversation/users/leader/retired-uids.ts'
+import { hasErasedTenant, isErased } from '#conversation/users/leader/retired-uids.ts'
 import { atAllKeys, atHome, slotOf } from '#kernel/leader/requests/admit.ts'
 import type { HandlerTable, Verdict } from '#kernel/leader/requests/handler.ts'
 import { isCreatedByUser } from '../state/group-records.ts'
@@ -127,6 +127,8 @@ function changeGroup(
   if (!isUser && payload.change.action !== 'leave' && isErased(term, payload.uid))
     throw new RingsetError('UID_RETIRED')
   if (!isUser && bringsErased(term, payload.change)) throw new RingsetError('UID_RETIRED')
+  if (payload.change.action === 'create' && hasErasedTenant(term, namesOfSession(payload.session)))
+    throw new RingsetError('TENANT_ERASED')
   const refusal = admission.isBanned(from, payload.uid) ? 'BANNED' : admission.room()
   const charge =
     deactivatedRefusal(term, payload.change, isUser) ??

@@ -32,7 +32,7 @@ import {
   checkGroupFields,
   withIndexedMentions
 } from '#conversation/threads/leader/thread-requests.ts'
-import { isErased } from '#conversation/users/leader/retired-uids.ts'
+import { hasErasedTenant, isErased } from '#conversation/users/leader/retired-uids.ts'
 import { slotOf } from '#kernel/leader/requests/admit.ts'
 import type { Writes } from '#kernel/leader/requests/writes.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
@@ -207,6 +207,7 @@ export class Appends {
     const isRecall = payload.header?.kind === messageKinds.recall
     let refusal: ErrorCode | undefined
     if (isBanned) refusal = 'BANNED'
+    else if (!isRecall && hasErasedTenant(this.#term, route.members)) refusal = 'UID_RETIRED'
     else if (!isExempt) refusal = this.#takeQuota(payload, route)
     else if (!isRecall && isErased(this.#term, payload.uid)) refusal = 'UID_RETIRED'
     if (refusal !== undefined) {

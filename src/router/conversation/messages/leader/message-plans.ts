@@ -3,7 +3,7 @@ import type { PayloadOf } from '@ringset/protocol/packets'
 import type { Attempt, ReadPlan } from '@ringset/raft'
 import { type Readiness, ready } from '@ringset/raft'
 import type { Term } from '#conversation/term.ts'
-import { isErased } from '#conversation/users/leader/retired-uids.ts'
+import { hasErasedTenant, isErased } from '#conversation/users/leader/retired-uids.ts'
 import type { SessionRoute } from '#kernel/leader/session-routes.ts'
 import type { PlannedMessage } from '#kernel/state/commands/command.ts'
 import { planMessage } from '#kernel/state/commands/message-rows.ts'
@@ -72,6 +72,7 @@ export class MessagePlans {
       else attempt(() => blocksAtHome(this.#term, route, payload))
       attempt(() => (isBackEnd(from) ? isErased(this.#term, uid) : admission.hasBan(uid)))
       attempt(() => hasDeactivated(this.#term, route.members))
+      attempt(() => hasErasedTenant(this.#term, route.members))
     }
   }
 

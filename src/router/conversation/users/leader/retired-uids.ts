@@ -30,6 +30,12 @@ export function isErased({ env, machine, rows }: Host, uid: string): boolean {
   return machine.lockOuts.stateOf(rows, uid, env.table().table!) === 'erased'
 }
 
+/** Whether a user, group or room belongs to an erased tenant. Nothing would delete its new data. */
+export function hasErasedTenant({ machine, rows }: Host, names: readonly string[]): boolean {
+  for (const name of names) if (machine.tenants.rulesOf(rows, name).isErased) return true
+  return false
+}
+
 /**
  * Returns the reason to refuse an unban, if any. Retiring a uid counts as a user change. So a
  * retirement that is logged but not yet applied makes the command fail, unless `after` already

@@ -34,9 +34,10 @@ export function* slotNames(host: Host, request: Request): Generator<Wait, Payloa
   const page = yield* namesOfSlot(host, request)
   if (!request.scansAhead) return page
   const kinds = [groupInfoRows, recordRows.name, userRows]
-  page.scanned = request.prefix
-    ? yield* probeAhead(host, request)
-    : yield* resultOf(done => scanAhead(host, request.slot, kinds, done))
+  page.scanned =
+    request.prefix || request.of === 'rooms'
+      ? yield* probeAhead(host, request)
+      : yield* resultOf(done => scanAhead(host, request.slot, kinds, done))
   return page
 }
 

@@ -10,3 +10,9 @@ export function accountIdOf(records: Records, rows: RowReader, user: RecordOwner
   const stored = records.get(rows, user, accountKey)
   return (stored && recordFields(accountRecords.account, stored.value)?.id) ?? noAccountId
 }
+
+/** Returns a local user's role in the console, as the account has it. */
+export function roleOf(records: Records, rows: RowReader, user: RecordOwner): string {
+  const stored = records.get(rows, user, accountKey)
+  return (stored && recordFields(accountRecords.account, stored.value)?.role) ?? 'none'
+}

@@ -1,6 +1,6 @@
 import { p2pSession, parseSession, peerOf } from '@ringset/protocol'
 import { EmptySlots, type PayloadOf } from '@ringset/protocol/packets'
-import { isProduction, lacksMajority } from '@ringset/routing-table'
+import { isProduction, isSharedBot, lacksMajority } from '@ringset/routing-table'
 import { nextVersion } from '#conversation/inbox/state/user-settings.ts'
 import { noticeOf } from '#conversation/users/state/lock-out-commands.ts'
 import type { CallKind } from '#kernel/leader/set-calls.ts'
@@ -119,11 +119,14 @@ export class ErasureRun {
     const homeSlot = env.table().slotOf(id.routingKey)
     let clearedTo = 0
     // Check the routers before the archive, because a message may be archived at any time.
-    for (const inArchive of [false, true]) {
-      for (let from = 1; from > 0;) {
-        const answer = yield* this.#call(homeSlot, 'ERASE', { uid, session, from, inArchive })
-        from = answer.next
-        clearedTo = Math.max(clearedTo, answer.latest)
+    for (const sender of this.#sendersIn(peerOf(id, uid))) {
+      for (const inArchive of [false, true]) {
+        for (let from = 1; from > 0;) {
+          const step = { uid: sender, session, from, inArchive }
+          const answer = yield* this.#call(homeSlot, 'ERASE', step)
+          from = answer.next
+          clearedTo = Math.max(clearedTo, answer.latest)
+        }
       }
     }
     // Reset the restriction in the other slot first. Once the user's own settings are reset,
@@ -136,6 +139,14 @@ export class ErasureRun {
     yield* position === undefined
       ? this.#commit(erasureCommands.eraseLateSettings, at => ({ ...at, ...fields }))
       : this.#commit(erasureCommands.eraseSettings, at => ({ ...at, ...fields, position }))
+  }
+
+  /** Whose messages to erase. What a shared bot has told a tenant's user is that tenant's data. */
+  #sendersIn(peer: string | undefined): string[] {
+    const { env, limits, machine, rows } = this.#term
+    const { uid } = this.user
+    const isShared = peer !== undefined && isSharedBot(env.table().table!, limits.sharedBots, peer)
+    return isShared && machine.tenants.rulesOf(rows, uid).isErased ? [peer, uid] : [uid]
   }
 
   /**

@@ -20,7 +20,7 @@ import {
 import type { Host } from '#conversation/host.ts'
 import type { TenantQuota } from '#conversation/retention/leader/tenant-quota.ts'
 import type { Term } from '#conversation/term.ts'
-import { isErased } from '#conversation/users/leader/retired-uids.ts'
+import { hasErasedTenant, isErased } from '#conversation/users/leader/retired-uids.ts'
 import { type Published, roomCommands, senderRefusal } from '../state/room-commands.ts'
 import type { RoomState } from '../state/rooms.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
@@ -164,6 +164,8 @@ export class RoomHome {
   change(from: EndpointId, request: Packet<'ROOM_CHANGE'>): void {
     const { slot, slotEpoch, payload } = request
     for (const uid of payload.ban) checkUid(uid)
+    if (payload.keep && hasErasedTenant(this.#term, [payload.room]))
+      throw new RingsetError('TENANT_ERASED')
     const mayGrow = payload.ban.length > 0 || payload.keep || payload.readOnly
     const refusal =
       mayGrow &&

@@ -573,7 +573,7 @@ extension type const ErrorCode(String name) {
   /// The cluster has not declared the character that ends the tenant in a name.
   static const tenantSeparatorMissing = ErrorCode('TENANT_SEPARATOR_MISSING');
 
-  /// Existing users or groups would join a tenant.
+  /// Existing users, groups or rooms would join a tenant.
   static const tenantHasNames = ErrorCode('TENANT_HAS_NAMES');
 
   /// The tenant is erased, or is being erased.

@@ -3248,7 +3248,7 @@ export const TenantRequestSchema: GenMessage<TenantRequest> = /*@__PURE__*/
 export type CreateTenantRequest = Message$1<"ringset.api.v1.CreateTenantRequest"> & {
   /** Its id: 1 to 31 characters from `a-z 0-9 _ -`. It never changes. */
   tenant: string;
-  /** Whether existing users and groups with its prefix may become part of it. */
+  /** Whether existing users, groups and rooms with its prefix may become part of it. */
   adopt?: boolean | undefined;
   /** See `UpdateTenantRequest`. */
   quotaBytes?: bigint | undefined;
