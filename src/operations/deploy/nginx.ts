@@ -11,7 +11,7 @@ import {
 import { nodeServerName } from '@ringset/net'
 import { hostsOf, type Setup } from './deploy-folder.ts'
 import { bucket } from './seaweedfs.ts'
-import { gatewayPath, render } from './templates.ts'
+import { gatewayPath, proxiedTcpPort, render } from './templates.ts'
 
 export interface ProxyOptions extends Setup {
   /** This proxy's machine. */
@@ -186,7 +186,7 @@ function nginxFile(
     ...nginxLimits(limits, cluster.proxies),
     servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
-    streams: nginxStreams(nodes, url.hostname, common),
+    streams: nginxStreams(nodes, url, common),
     monitors: monitorUrls(own).join(' '),
     entries: entries.join('\n'),
     apis: apis.join('\n') || noServer,
@@ -224,23 +224,27 @@ function nginxLimits(limits: ClusterConfig['limits'], exemptNetworks: readonly s
  * Routes to the gateways whose `mqttAddress` or `tcpAddress` has the public name. Empty if there
  * are none. Any gateway accepts any MQTT user, so those share one server.
  */
-function nginxStreams(nodes: readonly NodeConfig[], publicName: string, common: object): string {
-  const streams = new Map<string, { targets: string[]; ports: Set<string> }>()
-  const add = (name: string, scheme: string, address: string | undefined, target: string): void => {
-    const prefix = `${scheme}://${publicName}:`
-    if (!address?.startsWith(prefix)) return
+function nginxStreams(nodes: readonly NodeConfig[], url: URL, common: object): string {
+  const streams = new Map<string, { targets: string[]; ports: Set<number> }>()
+  const add = (name: string, port: number, target: string): void => {
     const { targets, ports } = streams.getOrInsert(name, { targets: [], ports: new Set() })
     targets.push(target)
-    ports.add(address.slice(prefix.length))
+    ports.add(port)
   }
+  const mqttPrefix = `mqtts://${url.hostname}:`
   for (const node of nodes) {
     for (const role of node.roles) {
       if (role.role !== 'transfer') continue
-      const { id, mqttPort, mqttAddress, tcpPort, tcpAddress } = role
+      const { mqttPort, mqttAddress, tcpPort } = role
       // nginx treats a rejected client as a gateway failure.
-      if (mqttPort) add('mqtt', 'mqtts', mqttAddress, serverLines(node, mqttPort, false))
-      if (tcpPort)
-        add(`tcp_${id}`, 'tls', tcpAddress, `    server ${hostPort(node.host, tcpPort)};`)
+      if (mqttPort && mqttAddress?.startsWith(mqttPrefix))
+        add(
+          'mqtt',
+          Number(mqttAddress.slice(mqttPrefix.length)),
+          serverLines(node, mqttPort, false)
+        )
+      const port = proxiedTcpPort(role, url.href)
+      if (port) add(`tcp_${port}`, port, `    server ${hostPort(node.host, tcpPort!)};`)
     }
   }
   const blocks = [...streams].map(([name, { targets, ports }]) => {

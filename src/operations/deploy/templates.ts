@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { assert } from '@ringset/base'
+import type { RoleConfig } from '@ringset/control/config'
 import { packagePath } from '@ringset/control/machine'
 import { type ProcessLayout, replicasMax, setsMax } from './processes.ts'
 import { homeOf, spreadOverSites } from './sites.ts'
@@ -57,6 +58,18 @@ export const gatewayPath = '/gateway/'
 const publicMqttPort = 8883
 /** A client must reach one particular gateway. That of set 2 on machine 3 has the port 10302. */
 const publicTcpPort = (machine: number, offset: number): number => 10_001 + 100 * machine + offset
+
+/**
+ * The port at which nginx accepts TCP for a role, if any. An address with another name, a lower
+ * port or the gateway's own port leads straight to the gateway, or to the operator's load balancer.
+ */
+export function proxiedTcpPort(role: RoleConfig, publicUrl: string): number | undefined {
+  if (role.role !== 'transfer' || role.tcpPort === undefined) return undefined
+  const prefix = `tls://${new URL(publicUrl).hostname}:`
+  if (!role.tcpAddress?.startsWith(prefix)) return undefined
+  const port = Number(role.tcpAddress.slice(prefix.length))
+  return port >= publicTcpPort(1, 0) && port !== role.tcpPort ? port : undefined
+}
 
 /** Renders a template from cluster-configs/deploy, substituting each `{{name}}`. */
 export function render(file: string, values: Readonly<Record<string, unknown>> = {}): string {

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { readDeployment } from '../deploy/deploy.ts'
 import { changeSetup, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
+import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
 import { DeployedSets } from './deployed-sets.ts'
 import { mustBeCurrent, openChange } from './machines.ts'
 import { replicasOf } from './placement.ts'
@@ -178,3 +179,37 @@ it.each([
   await repairMasters({ shell, onProgress: () => {} } as unknown as Site, ['b', 'c'])
   expect(verbs.join(' ')).toBe(expected)
 })
+
+it('new sets and machines offer TCP too, and a new domain keeps the ports', async () => {
+  const { directory } = await testDeployment(1, { tcp: true })
+  await follow(directory, { addSet: { id: 's2' } })
+  await follow(directory, { add: at(2, 3), store })
+  const domain = { url: 'https://talk.example.com', origins: [] }
+  write(pathsOf(directory).config, edited(readDeployment(directory).text, { domain }))
+  const ports = [10_101, 10_102, 10_201, 10_202, 10_301, 10_302]
+  expect(readDeployment(directory).text.match(/tls:\/\/[\w.:]+/g)).toEqual(
+    ports.map(port => `tls://talk.example.com:${port}`)
+  )
+  expect(proxyPorts(directory).filter(port => port > 10_000)).toEqual(ports)
+})
+
+it.each(['tls://chat.example.com:7201', 'tls://10.0.0.1:7201', 'tls://chat.example.com:9000'])(
+  "the operator's own TCP address %s opens no port of the proxy",
+  async address => {
+    const { directory, paths } = await testDeployment(1, { tcp: true })
+    write(paths.config, readDeployment(directory).text.replace(/tls:\/\/[^"]+/, address))
+    expect(proxyPorts(directory)).toEqual([443, 8883])
+  }
+)
+
+it('gateways that share a TCP address share its port of the proxy', async () => {
+  const { directory, paths } = await testDeployment(3, { tcp: true, sets: 1 })
+  write(paths.config, readDeployment(directory).text.replaceAll(/:10[23]01/g, ':10101'))
+  expect(proxyPorts(directory).filter(port => port > 10_000)).toEqual([10_101])
+})
+
+function proxyPorts(directory: string): number[] {
+  const { config, setup } = readDeployment(directory)
+  const files = proxyFiles(config, { ...setup, host: '10.0.0.1', thumbprint: undefined })
+  return listenPorts(files['proxy/nginx.conf'])
+}
