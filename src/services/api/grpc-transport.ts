@@ -249,7 +249,7 @@ export class GrpcTransport {
       const request = await firstMessage(stream)
       this.#addUnread(connection, -prefixBytes - request.length)
       const response = checkHealth(request, this.#dispatcher.isServing())
-      done(response ? null : { code: status.NOT_FOUND }, response)
+      done(response ? null : { code: status.NOT_FOUND, details: 'no such service' }, response)
     } catch {
       done({ code: status.INVALID_ARGUMENT })
     }

@@ -4,6 +4,7 @@ import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { status } from '@grpc/grpc-js'
 import { ServerApi } from '@ringset/net/proto/api'
+import { healthService } from './grpc-health.ts'
 
 // The gRPC Server Reflection Protocol: https://grpc.io/docs/guides/reflection/
 
@@ -20,7 +21,8 @@ const withImports = (file: DescFile): DescFile[] => [
   file,
   ...file.dependencies.flatMap(withImports)
 ]
-const files = withImports(ServerApi.file)
+const services = [ServerApi, healthService]
+const files = services.flatMap(({ file }) => withImports(file))
 
 function defines(file: DescFile, symbol: string): boolean {
   return [...nestedTypes(file)].some(({ typeName }) => `${symbol}.`.startsWith(`${typeName}.`))
@@ -52,7 +54,8 @@ function answerTo(reader: BinaryReader): Uint8Array {
       return descriptorsOf(files.find(file => file.proto.name === name))
     if (number === asks.fileOfSymbol) return descriptorsOf(files.find(file => defines(file, name)))
     if (number === asks.services) {
-      return field(answers.services, field(1, field(1, Buffer.from(ServerApi.typeName))))
+      const names = services.map(({ typeName }) => field(1, field(1, Buffer.from(typeName))))
+      return field(answers.services, ...names)
     }
   }
   return failure(status.NOT_FOUND, 'only services, files and symbols can be requested')

@@ -338,6 +338,10 @@ describe('the server API', () => {
     const symbol = Buffer.from(ServerApi.typeName)
     const findSymbol = Buffer.from([(4 << 3) | 2, symbol.length, ...symbol])
     expect(`${await send(findSymbol, tenant, reflection)}`).toContain('SendMessageRequest')
+    const healthName = Buffer.from('grpc.health.v1.Health')
+    const findHealth = Buffer.from([(4 << 3) | 2, healthName.length, ...healthName])
+    expect(`${await send(listServices, tenant, reflection)}`).toContain(`${healthName}`)
+    expect(`${await send(findHealth, tenant, reflection)}`).toContain('NOT_SERVING')
     await expect(send(listServices, 'x', reflection)).rejects.toMatchObject({
       code: status.UNAUTHENTICATED
     })
