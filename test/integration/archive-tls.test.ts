@@ -56,6 +56,18 @@ it('the archive connects as psql does, to a server without and with TLS', async 
   }
 })
 
+it('a server that offers TLS, but admits nobody with it, is refused with the remedy', async () => {
+  const postgres = new Postgres()
+  onTestFinished(() => postgres.close())
+  postgres.offerTls()
+  writeFileSync(join(postgres.directory, 'pg_hba.conf'), 'hostnossl all all all trust\n')
+  await postgres.start()
+  const database = new Database({ url: postgres.url, schema: 'public', timeoutMs: 30_000 })
+  onTestFinished(() => database.close())
+  await expect(database.transaction('read', sql => sql(query))).rejects.toThrow('sslmode=disable')
+  expect(await byRingset(`${postgres.url}?sslmode=disable`)).toBe('plain')
+})
+
 it('a server on another machine is verified, unless the URL says otherwise', async () => {
   const postgres = await new Postgres().start()
   onTestFinished(() => postgres.close())
