@@ -193,7 +193,9 @@ it('the proxy tells an EventSource to come again while no server is reachable', 
     .replace(/(^ *listen .*\n)+/m, `listen 127.0.0.1:${port} ssl;\n`)
     .replaceAll('/tmp/', `${proxy}/`)
   writeFileSync(join(proxy, 'nginx.conf'), config)
-  const words = ['-g', 'daemon off;', '-e', 'stderr', '-c', join(proxy, 'nginx.conf')]
+  // As root, nginx changes to a default group, which need not exist.
+  const user = process.getuid?.() === 0 ? 'user root;' : ''
+  const words = ['-g', `daemon off; ${user}`, '-e', 'stderr', '-c', join(proxy, 'nginx.conf')]
   const nginx = spawn(programPath('nginx'), words, { stdio: 'ignore' })
   onTestFinished(async () => void (nginx.kill() && (await once(nginx, 'exit'))))
   const get = async (accept: string) => {

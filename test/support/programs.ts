@@ -22,6 +22,8 @@ interface Program {
   readonly aptPackage?: string
   /** The conda-forge package, if Debian has none. `.ci/run` installs it too. */
   readonly condaPackage?: string
+  /** A newer build in conda-forge, and its path there. newer-programs.test.ts installs it. */
+  readonly newer?: { readonly condaPackage: string; readonly path: string }
   /** `.ci/run` installs it only for the long runs. */
   readonly isForLongTests?: boolean
   /** Undefined if the test needs Linux. */
@@ -205,6 +207,7 @@ const programs = {
   nginx: {
     executables: ['nginx'],
     variable: 'RINGSET_NGINX',
+    newer: { condaPackage: 'nginx=1.31', path: 'bin/nginx' },
     aptPackage: 'nginx',
     macInstall: 'brew install nginx'
   },
@@ -234,6 +237,7 @@ const programs = {
   curl: {
     executables: ['curl'],
     variable: 'RINGSET_CURL',
+    newer: { condaPackage: 'curl=8.23', path: 'bin/curl' },
     aptPackage: 'curl'
   },
   'systemd-analyze': {
@@ -246,6 +250,7 @@ const programs = {
     executables: ['postgres'],
     folders: [18, 17, 16, 15, 14].map(version => `/usr/lib/postgresql/${version}/bin`),
     variable: 'RINGSET_POSTGRES',
+    newer: { condaPackage: 'postgresql=18', path: 'bin/postgres' },
     aptPackage: 'postgresql',
     macInstall: 'brew install postgresql'
   },
@@ -298,12 +303,14 @@ const programs = {
   mosquitto_pub: {
     executables: ['mosquitto_pub'],
     variable: 'RINGSET_MOSQUITTO_PUB',
+    newer: { condaPackage: 'mosquitto=2.0.20', path: 'bin/mosquitto_pub' },
     aptPackage: 'mosquitto-clients',
     macInstall: 'brew install mosquitto'
   },
   mosquitto_sub: {
     executables: ['mosquitto_sub'],
     variable: 'RINGSET_MOSQUITTO_SUB',
+    newer: { condaPackage: 'mosquitto=2.0.20', path: 'bin/mosquitto_sub' },
     aptPackage: 'mosquitto-clients',
     macInstall: 'brew install mosquitto'
   },
@@ -402,6 +409,13 @@ export function missingPackages(kind: 'aptPackage' | 'condaPackage', env = proce
   return Object.values<Program>(programs)
     .filter(program => (isLongRun || !program.isForLongTests) && find(program, env) === undefined)
     .flatMap(program => program[kind] ?? [])
+}
+
+/** The newer builds, each with the variable that selects it. */
+export function newerBuilds(): { variable: string; condaPackage: string; path: string }[] {
+  return Object.values<Program>(programs).flatMap(({ variable, newer }) =>
+    newer ? { variable, ...newer } : []
+  )
 }
 
 function find(

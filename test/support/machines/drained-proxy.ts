@@ -30,6 +30,11 @@ function startProxy(folder: string, config: string): () => string {
   rmSync(join(folder, 'metrics.conf'), { force: true })
   const module = `load_module ${programPath('the stream module of nginx')};\n`
   writeFileSync(join(folder, 'nginx.conf'), module + config.replaceAll('/tmp/', `${runtime}/own-`))
+  const script = readFileSync(join(folder, 'proxy.sh'), 'utf8')
+  writeFileSync(
+    join(folder, 'proxy.sh'),
+    script.replaceAll('/usr/sbin/nginx', programPath('nginx'))
+  )
   // It shortens the interval of drains.sh.
   writeFileSync(join(runtime, 'sleep'), '#!/bin/sh\nexec /bin/sleep 0.2\n', { mode: 0o755 })
   const programs = [runtime, dirname(programPath('nginx')), dirname(programPath('curl'))]
