@@ -44,11 +44,8 @@ const save = async (_: sdk.Message): Promise<void> => {
     after: `if (saved < 2) throw new Error('a message was not processed')`
   },
   { heading: 'History', before: `${client}const messages = [{ msgid: 2 }]`, after: close },
-  {
-    heading: 'Conversations',
-    before: `${client}const message = { msgid: 1 }\nconst hide = show`,
-    after: close
-  },
+  { heading: 'A live inbox', before: `${client}const message = { msgid: 1 }`, after: close },
+  { heading: 'A live inbox', before: `${client}const hide = show`, after: close },
   { heading: 'A live conversation', before: client, after: close },
   {
     heading: 'Edits, reactions and pins',

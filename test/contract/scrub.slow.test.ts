@@ -93,9 +93,9 @@ describe('the scrub', () => {
       }
     }
     const database = await openAt(folder.sub(), { ...fast, metrics })
-    await eventually('a pass', 20_000, () => shares.length > 0)
+    await eventually('a pass', 20_000, () => shares.includes(1))
     await database.close()
-    expect(shares.at(-1)).toBe(1)
+    expect(shares.filter(share => !(share >= 0 && share <= 1))).toEqual([])
   })
 
   it('finds damage in the write-ahead log and in the manifest', async () => {
