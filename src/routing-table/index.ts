@@ -32,6 +32,7 @@ export { LinkUse } from './link-use.ts'
 export { pinName, pinNames, pinnedSlots, slotsOfPin } from './pins.ts'
 export { placementAgainst, placementText, sharedSets, tenantOfSlot } from './placements.ts'
 export { appendRuns, assignRuns, ownersOf, runsOf, runsWithin, slotEpochsOf } from './runs.ts'
+export { rolledBack, sinkSettings } from './settings-rollback.ts'
 export {
   declaredTenants,
   parentSlot,

@@ -1,6 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted, RingsetError } from '@ringset/base'
-import { checkSettable, inputOf, refuseImplausible, typedValue } from '@ringset/control/config'
+import {
+  checkSettable,
+  forbiddenBy,
+  inputOf,
+  refuseImplausible,
+  typedValue
+} from '@ringset/control/config'
 import { type ClusterOptions, wholeNumber, withCluster, withControl } from '@ringset/operations/cli'
 import {
   type Overrides,
@@ -169,7 +175,7 @@ async function change(
 ): Promise<void> {
   const { report, lines } = await withOperator(options, async operator => {
     const { after, lines = [], write } = await plan(operator)
-    await confirmForbidden(options, await operator.forbiddenBy(after))
+    await confirmForbidden(options, forbiddenBy((await operator.get()).settings, after))
     return { report: await confirmingDeletion(options, write), lines }
   })
   const { version, changed, applied, pending, refused } = report

@@ -1,6 +1,7 @@
 import { type Action, actions, allows } from '@ringset/routing-table/access'
 import { policyOf } from './schema/permissions-schema.ts'
 import type { ClusterConfig } from './schema/schema.ts'
+import { settingOf } from './settings.ts'
 
 type Permissions = ClusterConfig['permissions']
 
@@ -47,4 +48,30 @@ export function forbiddenActions(
       after.default === 'auto' ? ' To allow them, set `permissions.default` to `all`.' : ''
     return `In direct conversations and outside the namespaces, this forbids ${words}.${way}`
   })
+}
+
+/**
+ * Like `forbiddenActions`, for a change of the settings. Throws SETTING_INVALID.
+ * @param settings all settings, with the values that are in force and those of the file.
+ * @param overrides the settings that override the file after the change.
+ */
+export function forbiddenBy(
+  settings: readonly {
+    readonly name: string
+    readonly value: unknown
+    readonly fileValue: unknown
+  }[],
+  overrides: Readonly<Record<string, unknown>>
+): string[] {
+  const view = (name: string) => settings.find(setting => setting.name === name)!
+  const present = (name: string) => view(name).value as never
+  const next = (name: string) => {
+    const value = name in overrides ? overrides[name] : view(name).fileValue
+    return JSON.parse(settingOf(name, JSON.stringify(value)).json) as never
+  }
+  const permissions = (read: typeof next): Permissions => ({
+    default: read('permissions.default'),
+    namespaces: read('permissions.namespaces')
+  })
+  return forbiddenActions(permissions(present), permissions(next), next('directory.search'))
 }

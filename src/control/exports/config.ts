@@ -31,7 +31,7 @@ export {
   fromFeatureSettings,
   registerSettings
 } from '../config/feature-settings.ts'
-export { forbiddenActions } from '../config/forbidden-actions.ts'
+export { forbiddenBy } from '../config/forbidden-actions.ts'
 export { ageMaxMs, type BackupPlace, backupPlaceOf } from '../config/guarantees/backups.ts'
 export {
   changedFields,
@@ -96,7 +96,6 @@ export {
 export { refuseImplausible } from '../config/plausible.ts'
 export { raftSettings, raftTickMs } from '../config/raft-timing.ts'
 export { loadRelayFile, type RelayFile, relayFiles, relayFileText } from '../config/relay-file.ts'
-export { rolledBack, sinkSettings } from '../config/rollback.ts'
 export { drillLimits, drillLimitsVariable } from '../config/rules/drill-limits.ts'
 export { missingFileStore } from '../config/rules/file-rules.ts'
 export { rolesOf } from '../config/rules/rule.ts'

@@ -1,6 +1,5 @@
 /** The status types that the console's page shares. They need no Node.js. */
 
-export type { SettingInput } from '../config/schema/setting-input.ts'
 export type { DiskOutlook, Finding } from '../health/finding.ts'
 export type { TraceEvent } from '../interface/control-source.ts'
 export type {

@@ -8,7 +8,6 @@ import {
   idleChanges,
   isDeployment,
   policyOf,
-  rolledBack,
   settableFields,
   settingOf,
   valueIn,
@@ -25,6 +24,7 @@ import {
 import {
   featureLevels,
   hasLevel,
+  rolledBack,
   type Setting,
   type Settings,
   tableLimits,

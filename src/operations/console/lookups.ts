@@ -1,6 +1,7 @@
 import { within } from '@ringset/base/async'
-import { descriptionOf, inputOf, rolledBack } from '@ringset/control/config'
+import { descriptionOf, inputOf } from '@ringset/control/config'
 import { checkUid, groupSession, parseSession, peerOf } from '@ringset/protocol'
+import { rolledBack } from '@ringset/routing-table'
 import { findCreation, keyIdOf } from '@ringset/routing-table/access'
 import type { Directory } from '@ringset/services/accounts'
 import { SettingsOperator } from '../operators/settings-operator.ts'

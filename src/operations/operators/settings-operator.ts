@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { counted, exactDuration, RingsetError } from '@ringset/base'
 import { waitUntil } from '@ringset/base/async'
-import { forbiddenActions, rolledBack, settingOf } from '@ringset/control/config'
 import {
   ArbiterCalls,
   type ClusterControl,
@@ -10,6 +9,7 @@ import {
   operatorTimeoutMs,
   type RequestOf
 } from '@ringset/control/interface'
+import { rolledBack } from '@ringset/routing-table'
 
 export interface SettingsChange {
   readonly version: number
@@ -150,22 +150,6 @@ export class SettingsOperator {
   async overrides(): Promise<Overrides> {
     const overridden = (await this.get()).settings.filter(setting => setting.overridden)
     return Object.fromEntries(overridden.map(({ name, value }) => [name, value]))
-  }
-
-  /** Says what users could no longer do with these overrides. Throws SETTING_INVALID. */
-  async forbiddenBy(overrides: Overrides): Promise<string[]> {
-    const { settings } = await this.get()
-    const view = (name: string) => settings.find(setting => setting.name === name)!
-    const present = (name: string) => view(name).value as never
-    const next = (name: string) => {
-      const value = name in overrides ? overrides[name] : view(name).fileValue
-      return JSON.parse(settingOf(name, JSON.stringify(value)).json) as never
-    }
-    const permissions = (read: typeof next) => ({
-      default: read('permissions.default'),
-      namespaces: read('permissions.namespaces')
-    })
-    return forbiddenActions(permissions(present), permissions(next), next('directory.search'))
   }
 
   async #change(change: Change, mayDelete: boolean): Promise<SettingsChange> {

@@ -11,7 +11,6 @@ import type {
   NodeView,
   RaftGroupView,
   ReplicaView,
-  SettingInput,
   SetView,
   TraceEvent,
   TransferView
@@ -344,7 +343,10 @@ export interface SettingsFacts {
     readonly title: string
     readonly value: string
     readonly about: string
-    readonly input: SettingInput
+    readonly input:
+      | { readonly kind: 'text' | 'number' | 'duration' | 'size' }
+      | { readonly kind: 'yaml'; readonly example: string }
+      | { readonly kind: 'choice'; readonly choices: readonly string[] }
     readonly fileValue: string | null
   }[]
   /** Newest first; null while the arbiters have no leader. */

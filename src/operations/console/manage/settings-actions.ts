@@ -2,16 +2,17 @@ import { RingsetError, reasonOf } from '@ringset/base'
 import {
   type ClusterConfig,
   checkSettable,
+  forbiddenBy,
   refuseImplausible,
   settableFields,
   settingOfYaml,
-  sinkSettings,
   typedValue,
   valueIn,
   withOverrides
 } from '@ringset/control/config'
 import { refuseDeletion } from '@ringset/node/console'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
+import { sinkSettings } from '@ringset/routing-table'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import {
   type Overrides,
@@ -222,7 +223,7 @@ function risksOf(scene: Scene, names: readonly string[], after: Overrides) {
     const deletion = deletionOf(scene.place.parts.config, configWith(scene, after))
     const warnings = [
       ...(deletion === undefined ? [] : [`${deletion}: ${await operator.extentOf(after)}.`]),
-      ...(await operator.forbiddenBy(after)),
+      ...forbiddenBy((await operator.get()).settings, after),
       ...(names.some(name => accessSettings.test(name))
         ? ['a wrong value can lock you out of the console.']
         : [])
