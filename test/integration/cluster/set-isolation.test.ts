@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers'
 import type { ClusterConfigInput } from '@ringset/control/config'
 import { freePorts } from '@ringset/operations/launch'
 import { KeyOperator } from '@ringset/operations/operators'
+import { tenantOwner } from '@ringset/protocol/records'
 import type { TableView } from '@ringset/routing-table'
 import { apiScopes } from '@ringset/routing-table/access'
 import { compileTable } from '@ringset/routing-table/codec'
@@ -347,6 +348,17 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     (_, call) =>
       call({ api, atEntry, invited, password, nameOf: (stem, suffix) => userOf(stem, up, suffix) })
   )
+
+  it('manage a tenant unless the other set has its record', async () => {
+    const tenant = `of-${up}`
+    const expected = setOf(tenantOwner(tenant)) === up ? 'OK' : unavailable.code
+    for (const verb of ['get', 'update', 'suspend', 'resume'])
+      expect(await codeOf(api(`${verb}-tenant`, { tenant })), verb).toBe(expected)
+    await expect.poll(() => codeOf(api('list-users', {}, tenant)), soon).toBe('OK')
+    expect(await codeOf(api('create-tenant', { tenant: 'new' }))).toBe('TENANT_SEPARATOR_MISSING')
+    for (const verb of ['export', 'erase'])
+      expect(await codeOf(api(`${verb}-tenant`, { tenant: 'new' })), verb).toBe('TENANT_UNKNOWN')
+  })
 
   it('call each method with its example, at each port', async () => {
     const uid = userOf('ada')
