@@ -149,3 +149,40 @@ describe('the first namespace', { timeout: 6 * stepMs }, () => {
     expect((await cli.run('config', 'unset', 'permissions.namespaces')).stderr).toBe('')
   })
 })
+
+describe('an alert', { timeout: 6 * stepMs }, () => {
+  const alert = (text: string) =>
+    page.getByRole('region', { name: 'Table of current alerts' }).getByRole('row', { name: text })
+
+  async function follow(text: string, button: string): Promise<void> {
+    await alert(text).getByRole('button', { name: button }).click()
+    await press(page, 'Confirm')
+    await alert(text).waitFor({ state: 'detached' })
+  }
+
+  it('about a failing webhook shows the command, and one about a paused webhook a button', async () => {
+    await saveWebhook('/broken', 'shop')
+    await open('Alerts')
+    await eventually(async () => {
+      await send()
+      return await alert('Sink shop fails').locator('.note').allTextContents()
+    }).toEqual(['Fix the receiver, and check it with ringset app events test shop.'])
+    await settings.set({ 'events.paused': ['shop'] })
+    await alert('Sink shop is paused').waitFor()
+    const { findings } = await cli.status<{ findings: { code: string }[] }>()
+    const paused = findings.find(({ code }) => code === 'SinkPaused')
+    expect(paused).toMatchObject({ remedy: 'run `ringset app events resume shop`' })
+    expect(paused).not.toHaveProperty('steps')
+    await follow('Sink shop is paused', 'Resume shop')
+    expect(await setting('events.paused')).toEqual([])
+    await removeWebhook('shop')
+  })
+
+  it('about a deletion has a button that prevents it, even after a later change', async () => {
+    await settings.set({ 'retention.maxCount': 1 }, '', true)
+    await settings.set({ 'devices.web': 4 })
+    await open('Alerts')
+    await follow('will be deleted', 'Roll it back')
+    expect(await setting('retention.maxCount')).toBe(0)
+  })
+})

@@ -115,13 +115,40 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await expectAccessible()
     await page.emulateMedia({ colorScheme: 'dark' })
     await expectAccessible()
-    await press(page, `Restore ${leader}`)
+    await open('Alerts')
+    const alerts = page.getByRole('region', { name: 'Table of current alerts' })
+    await alerts.getByRole('button', { name: `Restore ${leader}` }).click()
+    await press(page, 'Confirm')
+    await open('Cluster')
     await see('12 of 12')
+  })
+
+  it('shows the last comparison of the replicas, and compares them on request', async () => {
+    await seeSafe()
+    await open('Alerts')
+    const row = page
+      .getByRole('region', { name: 'Table of comparisons' })
+      .getByRole('row', { name: 'Set s2' })
+    await row.getByRole('cell', { name: 'not compared', exact: true }).waitFor()
+    const findings = page.getByRole('region', { name: 'Table of findings' })
+    await findings.waitFor()
+    expect(await findings.getByText('have not been compared').count()).toBe(0)
+    await confirm(page, 'Compare now')
+    await seeDone('Compare the replicas')
+    await eventually(() => row.getByRole('cell').allTextContents()).toEqual([
+      'Set s2',
+      'equal',
+      expect.stringMatching(/\d\d:\d\d/),
+      expect.stringMatching(/^Equal on \S+, \S+, \S+.* rows are equal/)
+    ])
+    await expectAccessible()
+    await open('Cluster')
   })
 
   it('keeps the wait and the loss of an outage that outlasts the timeout of clients', async () => {
     const nodes = (await test.status()).sets[0]!.router.replicas.slice(0, 2).map(({ node }) => node)
     await seeSafe()
+    await page.getByText('2 events').click()
     await press(page, `Kill ${nodes[0]}`)
     await see('set s1 has no spare replica')
     await confirm(page, `Kill ${nodes[1]}`)
@@ -143,6 +170,11 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     expect(await seconds()).toBeGreaterThanOrEqual(outageSeconds)
     expect(await figure(page, 'Lost').textContent()).toMatch(/^0 of [\d,]+ checked$/)
     expect(await page.locator('.lab .failure').allTextContents()).toEqual([])
+    await open('Alerts')
+    const past = page.getByRole('region', { name: 'Table of past alerts' })
+    await past.getByText('Set s1: no leader').waitFor()
+    await eventually(() => past.textContent()).toContain(nodes[1])
+    await open('Cluster')
   })
 
   it('stops the removal of a set with the final count, and keeps the set', async () => {

@@ -1,4 +1,4 @@
-import { checksOf } from '@ringset/control/health'
+import { checksOf, remedyText } from '@ringset/control/health'
 import { nodeFeatures } from '@ringset/features/node'
 import { describe, expect, it } from 'vitest'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
@@ -121,7 +121,9 @@ describe('commands that the pages and messages show', () => {
       .map(readText)
     const withCommand = checksOf(nodeFeatures)
       .filter(({ severity }) => severity === 'critical')
-      .filter(({ code, remedy }) => `${remedy}${sourceOfCheck(code, files)}`.includes('ringset '))
+      .filter(({ code, remedy }) =>
+        `${remedyText(remedy)}${sourceOfCheck(code, files)}`.includes('ringset ')
+      )
       .map(({ code }) => code)
     // Only some of its cases name a command.
     expect(withCommand).toContain('CertificateExpired')

@@ -1,4 +1,4 @@
-import { alertSeverity, checksOf, sentence } from '@ringset/control/health'
+import { alertSeverity, checksOf, remedyText, sentence } from '@ringset/control/health'
 import { nodeFeatures } from '@ringset/features/node'
 
 const checks = checksOf(nodeFeatures)
@@ -17,7 +17,7 @@ export function withAlertRules(text: string): string {
         labels: { severity: ${alertSeverity(check)} }
         annotations:
           summary: "${words}: {{ $labels.subject }}"
-          description: ${JSON.stringify(sentence(remedy))}
+          description: ${JSON.stringify(sentence(remedyText(remedy)))}
 `
   })
   return text.replace(/(?<=name: ringset-findings\n {4}rules:\n).*/s, () => rules.join(''))
@@ -27,7 +27,7 @@ export function withAlertRules(text: string): string {
 export function withChecks(text: string): string {
   const rows = checks.map(({ code, severity, impact = '', alertMinutes, remedy }) => {
     const delay = alertMinutes === undefined ? 'never' : delayText(alertMinutes)
-    return `| \`${code}\` | ${severity} | ${impact} | ${delay} | ${remedy} |\n`
+    return `| \`${code}\` | ${severity} | ${impact} | ${delay} | ${remedyText(remedy)} |\n`
   })
   return text.replace(/(?<=\| remedy \|\n[-|]+\n).*/s, () => rows.join(''))
 }

@@ -1,5 +1,5 @@
 import { counted } from '@ringset/base'
-import { checksOf, type Finding, type Level } from '@ringset/control/health'
+import { checksOf, type Finding, type Level, printable } from '@ringset/control/health'
 import { nodeFeatures } from '@ringset/features/node'
 import { toolFeatures } from '@ringset/features/tools'
 import { type ClusterOptions, targetWords, withCluster, withSecrets } from '@ringset/operations/cli'
@@ -71,7 +71,7 @@ async function doctor(
   })
   const failed = findings.some(({ level }) => level === 'fail')
   if (failed) process.exitCode = exitCodes.refused
-  if (json) return printJson({ ok: !failed, findings })
+  if (json) return printJson({ ok: !failed, findings: findings.map(printable) })
   for (const line of findingLines(findings, verbose)) print(line)
   if (target && findings.some(({ remedy }) => /\bringset [a-z]/.test(remedy))) {
     print(`Add${target} to these commands, so that they reach this cluster.`)

@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/base'
 import { pause } from '@ringset/base/async'
 import { dataFolder } from '@ringset/control/config'
-import { checksOf, clusterChecks, healthOf, sentence } from '@ringset/control/health'
+import { checksOf, clusterChecks, healthOf, printable, sentence } from '@ringset/control/health'
 import type { ClusterControl, ClusterSample } from '@ringset/control/interface'
 import { nodeFeatures } from '@ringset/features/node'
 import { toolFeatures } from '@ringset/features/tools'
@@ -59,7 +59,8 @@ async function status(options: ClusterOptions): Promise<void> {
   const health = healthOf(sample, checksOf(nodeFeatures), probed)
   const picture = { ...pictureOf(sample), health }
   if (health.problems.length > 0) process.exitCode = exitCodes.degraded
-  if (options.json) printJson({ ...picture.status, ...health })
+  if (options.json)
+    printJson({ ...picture.status, ...health, findings: health.findings.map(printable) })
   else for (const line of statusLines(picture, false)) print(line)
 }
 

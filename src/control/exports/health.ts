@@ -5,7 +5,7 @@ export { alertSeverity, type Check, type Facts, perNode, sentence, topic } from 
 export { limitText } from '../health/client-checks.ts'
 export { dataChecks, fencedRaftGroups } from '../health/data-checks.ts'
 export { diskOutlooks, outlookText } from '../health/disk-outlooks.ts'
-export type { Finding, Level } from '../health/finding.ts'
+export { type Finding, type Level, printable } from '../health/finding.ts'
 export {
   adviceFor,
   guaranteeFindings,
@@ -18,6 +18,7 @@ export { handlerProblems } from '../health/handler-checks.ts'
 export { checksOf, clusterChecks, factsOf, type Health, healthOf } from '../health/health.ts'
 export { machineChecks } from '../health/machine-checks.ts'
 export { blamesDependency, outcomeMetrics } from '../health/outcome-checks.ts'
+export { remedyText } from '../health/remedy.ts'
 export { connectionsWatermark, mebibytes } from '../health/resource-checks.ts'
 export { expiry, publicWarningDays, renewRemedy } from '../health/security-checks.ts'
 export {

@@ -1,6 +1,7 @@
 /** The status types that the console's page shares. They need no Node.js. */
 
 export type { DiskOutlook, Finding } from '../health/finding.ts'
+export type { Remedy, RemedyStep } from '../health/remedy.ts'
 export type { TraceEvent } from '../interface/control-source.ts'
 export type {
   ClusterStatus,

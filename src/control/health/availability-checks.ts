@@ -4,6 +4,7 @@ import type { ClusterSample, NodeSample } from '../interface/cluster-control.ts'
 import type { RaftGroupView, ReplicaView } from '../interface/views/cluster-views.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
 import { adviceFor } from './guarantee-checks.ts'
+import type { Remedy } from './remedy.ts'
 import { hostsOf } from './role-needs.ts'
 import { groupsOf, livingSets, undrainCommand, workIn } from './zone-work.ts'
 
@@ -54,10 +55,14 @@ function absenceOf({ id, controlAddress, status, error, fault }: NodeSample, fac
     return { text, remedy: 'start it, or remove its replicas' }
   }
   const log = error === 'TIMEOUT' ? 'its log for `shortage_began`, its CPU quota' : 'its log'
-  const start = facts.reports.some(({ supervised }) => supervised)
+  const start: Remedy[number] = facts.reports.some(({ supervised }) => supervised)
     ? `${adviceFor(facts).startNode}; if its machine is lost, replace it (docs/operate/machines.md)`
-    : `if it is not running: ringset node start ${id}; if it is paused: ringset node resume ${id}`
-  const remedy = `check ${log} and the network path to ${controlAddress}; ${start}`
+    : {
+        words: `if it is not running: ringset node start ${id}; if it is paused: ringset node resume ${id}`,
+        label: `Restore ${id}`,
+        action: { do: 'restore', node: id }
+      }
+  const remedy = [`check ${log} and the network path to ${controlAddress}; `, start]
   return { text: `node ${id} is unreachable`, remedy }
 }
 
@@ -335,6 +340,15 @@ function drainsOf(facts: ClusterSample, kind: 'node' | 'zone') {
   })
 }
 
+const undrain = (id: string): Remedy => [
+  'if no operator or drill is working on it: ',
+  {
+    words: `ringset node gateway undrain ${id}`,
+    label: `Stop draining ${id}`,
+    action: { do: 'undrain', gateway: id }
+  }
+]
+
 const gateways = topic('gateways', {
   ZoneDrained: {
     severity: 'warning',
@@ -358,7 +372,7 @@ const gateways = topic('gateways', {
   },
   GatewayDraining: {
     severity: 'warning',
-    remedy: 'if no operator or drill is working on it: ringset node gateway undrain ID',
+    remedy: undrain('ID'),
     find: ({ status, table }) =>
       livingSets(status)
         .flatMap(({ transfers }) => transfers)
@@ -369,7 +383,7 @@ const gateways = topic('gateways', {
         .map(({ id }) => ({
           subject: id,
           text: `gateway ${id} is draining and accepts no clients`,
-          remedy: `if no operator or drill is working on it: ringset node gateway undrain ${id}`
+          remedy: undrain(id)
         }))
   }
 })

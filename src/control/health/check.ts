@@ -2,6 +2,7 @@ import type { ClusterSample } from '../interface/cluster-control.ts'
 import type { NodeStatus } from '../interface/control-source.ts'
 import type { ClusterStatus } from '../interface/views/cluster-views.ts'
 import type { Impact, Severity } from './finding.ts'
+import type { Remedy } from './remedy.ts'
 
 /** The input of all checks. */
 export interface Facts extends ClusterSample {
@@ -17,7 +18,7 @@ export interface Case {
   /** A sentence with no initial capital or final period. */
   readonly text: string
   /** Overrides the check's remedy for this case. */
-  readonly remedy?: string | undefined
+  readonly remedy?: Remedy | undefined
   /** The sets whose users are affected. Default: all. */
   readonly sets?: readonly string[]
   /** Overrides the check's topic. */
@@ -46,7 +47,7 @@ export interface Check {
    * whether the fault is its own; alerts.yml has a handwritten rule.
    */
   readonly scope?: 'node' | 'cluster' | 'observer'
-  readonly remedy: string
+  readonly remedy: Remedy
   find(facts: Facts): readonly Case[]
 }
 

@@ -97,7 +97,13 @@ export const comparisonChecks: Check[] = topic('comparison', {
   ComparisonOverdue: {
     severity: 'warning',
     alertMinutes: 60,
-    remedy: 'run: ringset set replica compare',
+    remedy: [
+      {
+        words: 'run: ringset set replica compare',
+        label: 'Compare the replicas',
+        action: { do: 'compare' }
+      }
+    ],
     find: perGroup(
       ({ isOverdue, last }) =>
         isOverdue && `have not been compared ${last ? `since ${endText(last)}` : 'yet'}`

@@ -1,4 +1,6 @@
-/* The results of health checks. The console page uses these types, so this file imports nothing. */
+/* The results of health checks. The console page uses these types, so they need no Node.js. */
+
+import type { Remedy } from './remedy.ts'
 
 /**
  * - `critical`: users or data are affected. The alert should page somebody.
@@ -21,6 +23,8 @@ export interface Finding {
   readonly text: string
   /** Empty when there is no problem. */
   readonly remedy: string
+  /** The same remedy in parts, if the console can carry one out. `printable` omits it. */
+  readonly steps?: Remedy
   /** For this and the following fields, see `Check` and `Case`. A probe may omit them. */
   readonly code?: string
   readonly severity?: Severity
@@ -28,6 +32,9 @@ export interface Finding {
   readonly subject?: string
   readonly sets?: readonly string[]
 }
+
+/** A finding with only the stable fields, for JSON output. */
+export const printable = ({ steps: _, ...finding }: Finding): Finding => finding
 
 /** The forecast for one disk. */
 export interface DiskOutlook {

@@ -37,7 +37,10 @@ export const guaranteeChecks = topic('backups', {
   BackupTooOld: {
     severity: 'notice',
     alertMinutes: 0,
-    remedy: 'create a backup, and check the scheduled backup job',
+    remedy: [
+      { words: 'create a backup', label: 'Create a backup', action: { do: 'backup' } },
+      ', and check the scheduled backup job'
+    ],
     find: ({ reports }) => {
       const seconds = reports.map(it => it.metrics.backup_last_success_timestamp_seconds ?? 0)
       const isDue = reports.some(({ uptimeMs }) => uptimeMs > timeUnits.h)

@@ -21,6 +21,7 @@ import { guaranteeChecks } from './guarantee-checks.ts'
 import { handlerChecks } from './handler-checks.ts'
 import { machineChecks } from './machine-checks.ts'
 import { hookBypassed, outcomeChecks } from './outcome-checks.ts'
+import { remedyText } from './remedy.ts'
 import { resourceChecks } from './resource-checks.ts'
 import { securityChecks } from './security-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
@@ -120,7 +121,11 @@ function findingsOf(check: Check, facts: Facts): Finding[] {
   const { code, severity, impact } = check
   return check.find(facts).map(({ topic = check.topic, remedy = check.remedy, ...found }) => {
     const felt = impact !== undefined && found.sets?.length !== 0 && { impact }
-    return { check: topic, level: levels[severity], code, severity, ...felt, ...found, remedy }
+    const advice = {
+      remedy: remedyText(remedy),
+      ...(typeof remedy !== 'string' && { steps: remedy })
+    }
+    return { check: topic, level: levels[severity], code, severity, ...felt, ...found, ...advice }
   })
 }
 

@@ -1,6 +1,8 @@
 import { counted, timeUnits } from '@ringset/base'
+import type { Creation } from '@ringset/routing-table/access'
 import type { NodeStatus } from '../interface/control-source.ts'
 import { type Case, type Check, type Facts, perNode, topic } from './check.ts'
+import type { Remedy } from './remedy.ts'
 
 export const renewRemedy = 'run `ringset deploy pki renew`, then copy the files to their machines'
 /**
@@ -50,18 +52,35 @@ function keysThat(state: 'differs between nodes' | 'is being rotated', facts: Fa
   })
 }
 
+/** The keys and sinks with a recorded creator, except for sinks that were removed. */
+export function presentCreations({ table }: Facts): Creation[] {
+  return (table?.creations ?? []).filter(
+    ({ kind, id }) => kind !== 'sink' || table!.settings?.values.some(one => one.json.includes(id))
+  )
+}
+
+/** The remedy for a key or a sink whose creator has left. */
+export const takeOver = ({ kind, id, name }: Creation): Remedy => [
+  'replace it, or ',
+  {
+    words: 'take it over; `ringset user creations` lists what is affected',
+    label: `Take over ${name}`,
+    action: { do: 'call', method: 'takeOverCreation', request: { kind, id } }
+  }
+]
+
 /** The keys and sinks that will be suspended, or were without a confirmation. */
-function endingCreations({ table }: Facts): Case[] {
-  return (table?.creations ?? []).flatMap(({ kind, id, name, state, suspendsAtMs }) => {
-    const isRemoved = kind === 'sink' && !table!.settings?.values.some(one => one.json.includes(id))
-    if (state === 'active' || state === 'suspended' || isRemoved) return []
+function endingCreations(facts: Facts): Case[] {
+  return presentCreations(facts).flatMap(creation => {
+    const { kind, id, name, state, suspendsAtMs } = creation
+    if (state === 'active' || state === 'suspended') return []
     const days = counted(Math.max(0, Math.ceil((suspendsAtMs - Date.now()) / timeUnits.d)), 'day')
     const fate =
       state === 'restricted'
         ? `it is suspended, and its bots and webhooks stop in ${days}`
         : `it stops in ${days}`
     const text = `the creator of the ${kind} ${name} is no longer an administrator: ${fate}`
-    return { subject: `${kind} ${id}`, text }
+    return { subject: `${kind} ${id}`, text, remedy: takeOver(creation) }
   })
 }
 

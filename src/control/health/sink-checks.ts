@@ -1,6 +1,8 @@
 import { counted } from '@ringset/base'
 import type { SinkView } from '../interface/views/service-views.ts'
-import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
+import { type Check, type CheckBody, type Facts, ofCluster, topic } from './check.ts'
+import type { Remedy } from './remedy.ts'
+import { presentCreations, takeOver } from './security-checks.ts'
 
 /**
  * How long a refill's cause is reported, since the refill itself may finish before anyone notices.
@@ -9,48 +11,78 @@ const reportsRefillMs = 3_600_000
 
 /**
  * A warning about a sink. Only a cluster in production calls its sinks.
+ * @param remedyFor returns the usual remedy for the sink with this id.
  * @param judge returns the text to show after the sink's name, or false if all is well.
+ * @param specific returns a remedy that fits the sink's state better than the usual one, if any.
  */
-const perSink = (remedy: string, judge: (sink: SinkView) => string | false): CheckBody => ({
+const perSink = (
+  remedyFor: (id: string) => Remedy,
+  judge: (sink: SinkView) => string | false,
+  specific?: (sink: SinkView, facts: Facts) => Remedy | undefined
+): CheckBody => ({
   severity: 'warning',
   alertMinutes: 5,
-  remedy,
-  find: ({ status: { mode, sinks } }) =>
-    sinks.flatMap(sink => {
-      const words = mode === 'production' && judge(sink)
-      const text = `sink ${sink.id} ${words}`
-      return words ? { subject: sink.id, text, remedy: remedy.replaceAll('SINK', sink.id) } : []
+  remedy: remedyFor('SINK'),
+  find: facts =>
+    facts.status.sinks.flatMap(sink => {
+      const words = facts.status.mode === 'production' && judge(sink)
+      if (!words) return []
+      const remedy = specific?.(sink, facts) ?? remedyFor(sink.id)
+      return { subject: sink.id, text: `sink ${sink.id} ${words}`, remedy }
     })
 })
+
+const fixReceiver = (id: string): string =>
+  `fix the receiver, and check it with \`ringset app events test ${id}\``
+
+const speedUp =
+  "if the receiver is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`"
+
+/** A sink that is suspended because its creator has left counts as paused, but cannot be resumed. */
+function ifSuspended({ id }: SinkView, facts: Facts): Remedy | undefined {
+  const creation = presentCreations(facts).find(
+    ({ kind, name, state }) => kind === 'sink' && name === id && state === 'suspended'
+  )
+  return creation && ['its creator has left: ', takeOver(creation)].flat()
+}
 
 const backlog = ({ waiting, lagMs }: SinkView): string =>
   `waiting: ${counted(waiting, 'event')}, for ${Math.round(lagMs / 1_000)} s`
 
 const sinks = topic('sinks', {
   SinkPaused: perSink(
-    'run `ringset app events resume SINK`',
-    sink => sink.state === 'paused' && `is paused; ${backlog(sink)}`
+    id => [
+      {
+        words: `run \`ringset app events resume ${id}\``,
+        label: `Resume ${id}`,
+        action: { do: 'pause-sink', name: id, on: false }
+      }
+    ],
+    sink => sink.state === 'paused' && `is paused; ${backlog(sink)}`,
+    ifSuspended
   ),
   // One check for both states, so that a receiver that alternates between them raises the alert.
   SinkBehind: perSink(
-    "if the receiver is failing, fix it and check it with `ringset app events test SINK`. If it is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`",
+    id => `if the sink fails, ${fixReceiver(id)}; ${speedUp}`,
     sink =>
       sink.state === 'failing'
         ? `fails: ${sink.error}; ${backlog(sink)}`
-        : sink.state === 'behind' && `is behind; ${backlog(sink)}`
+        : sink.state === 'behind' && `is behind; ${backlog(sink)}`,
+    ({ id, state }) => (state === 'failing' ? fixReceiver(id) : speedUp)
   ),
   SinkMisconfigured: perSink(
-    'fix the receiver, and check it with `ringset app events test SINK`',
+    fixReceiver,
     ({ state, warning }) =>
       state !== 'failing' && state !== 'paused' && warning && `has failed its check: ${warning}`
   ),
   SinkRefusesEvents: perSink(
-    'see `ringset app events refused SINK`, fix the receiver, and run `ringset app events resend SINK`',
+    id =>
+      `see \`ringset app events refused ${id}\`, fix the receiver, and run \`ringset app events resend ${id}\``,
     ({ setAside }) => setAside > 0 && `has refused ${counted(setAside, 'event')}`
   ),
   SinkMissedEvents: perSink(
-    'recover what you can from the message history; `ringset app events replay SINK` clears ' +
-      'this warning',
+    id =>
+      `recover what you can from the message history; \`ringset app events replay ${id}\` clears this warning`,
     ({ missed }) =>
       missed > 0 &&
       `has missed ${counted(missed, 'event')}: they were older than events.backlogMs, or their messages were deleted`

@@ -55,8 +55,15 @@ const deletion = topic('deletion', {
   DeletionPending: {
     severity: 'warning',
     alertMinutes: 0,
-    remedy:
-      'if the lowered limit is a mistake, run `ringset config rollback`, or correct the configuration file and restart',
+    remedy: [
+      'if the lowered limit is a mistake, ',
+      {
+        words: 'run `ringset config rollback`',
+        label: 'Roll it back',
+        action: { do: 'cancel-deletion' }
+      },
+      ', or correct the configuration file and restart'
+    ],
     find: ({ reports }) => {
       const all = reports.flatMap(({ routers }) => routers.flatMap(it => it.pendingDeletions))
       // The map keeps the last value for each key, which is the shortest time.

@@ -78,7 +78,8 @@ const harmless: readonly (Action | Issue)['do'][] = [
   'restore',
   'traffic',
   'trace',
-  'backup'
+  'backup',
+  'compare'
 ]
 
 /** Decides who may use the console. */

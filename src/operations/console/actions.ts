@@ -1,7 +1,9 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { counted, RingsetError, reasonOf } from '@ringset/base'
+import { activeRaftGroups, factsOf } from '@ringset/control/health'
 import { type GoodBackup, markLeftover } from '@ringset/control/machine'
+import { findingText } from '@ringset/control/status'
 import { checkUid } from '@ringset/protocol'
 import { withFolderLock } from '../launch/launch-lock.ts'
 import { RunningCluster } from '../launch/running-cluster.ts'
@@ -16,7 +18,7 @@ import {
 import { secretsFolder } from '../launch/supervised.ts'
 import { KeyOperator } from '../operators/key-operator.ts'
 import type { PlannedMove } from '../operators/move-sizes.ts'
-import { ReplicaOperator } from '../operators/replica-operator.ts'
+import { arbiterGroup, ReplicaOperator } from '../operators/replica-operator.ts'
 import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
 import { readSlots, slotsText } from '../operators/slot-list.ts'
 import { batchesAtOnce, SlotOperator } from '../operators/slot-operator.ts'
@@ -64,6 +66,8 @@ function prepareOne(scene: Scene, action: Action): Preparation {
       return drain(scene, action)
     case 'backup':
       return backUp(scene)
+    case 'compare':
+      return compareReplicas(scene)
     case 'call':
       return scene.place.planCall(scene, action)
     case 'trace':
@@ -72,6 +76,7 @@ function prepareOne(scene: Scene, action: Action): Preparation {
       return revokeKey(scene, action)
     case 'setting':
     case 'roll-back':
+    case 'cancel-deletion':
     case 'default-group':
     case 'pause-sink':
     case 'remove-sink':
@@ -265,6 +270,29 @@ async function changeLeader({ place, observer }: Scene, { set, replica }: Of<'le
       )
       return `${to.node} is now the leader, after ${gapMs.toFixed(0)} ms without a leader.`
     }
+  }
+}
+
+async function compareReplicas({ place, observer }: Scene): Preparation {
+  const groups = activeRaftGroups(factsOf((await observer.look()).sample))
+  return {
+    title: 'Compare the replicas',
+    effects: [
+      'Reads all rows on each replica, one group at a time. The cluster keeps serving users.',
+      'A replica that a majority contradicts is rebuilt from the others.'
+    ],
+    isLong: true,
+    run: ({ signal, show }) =>
+      place.withControl(async control => {
+        const operator = new ReplicaOperator(control, undefined, signal)
+        const results: string[] = []
+        for (const [i, { name, set = arbiterGroup }] of groups.entries()) {
+          const onProgress = (rows: number) =>
+            show(`${name}: ${counted(rows, 'row')} compared`, i / groups.length)
+          results.push(`In ${name}, ${findingText(await operator.compare(set, onProgress))}.`)
+        }
+        return results.join(' ')
+      })
   }
 }
 

@@ -147,6 +147,35 @@ describe('alerts', () => {
     await Promise.all([evaluate(first, [], 80_000), evaluate(second, [], 80_001)])
     expect(await first.past()).toMatchObject([{ name: 'NodeDown', beganAtMs: startMs }])
   })
+
+  it('that fire and end while the records are unreachable join the history, once', async () => {
+    const memory = new MemoryRecords(Date.now)
+    const entries = [0, 1].map(() => new Alerts(memory.records, checksOf([])))
+    const startMs = Date.now()
+    const evaluate = (down: number[], afterMs: number) => {
+      const health = healthOf(sampleOf(3, down))
+      return Promise.all(
+        entries.map((one, i) => one.evaluate(health, startMs + afterMs + i).stored)
+      )
+    }
+    await evaluate([], 0)
+    memory.isDown = () => true
+    await evaluate([2, 3], 10_000)
+    await evaluate([2, 3], 80_000)
+    await evaluate([], 90_000)
+    memory.isDown = undefined
+    await evaluate([], 120_000)
+    const past = await entries[0]!.past()
+    expect(past.map(({ name, subject }) => `${name} ${subject}`).sort()).toEqual([
+      'NoLeader set s1',
+      'NoLeader the arbiters',
+      'NodeDown n2',
+      'NodeDown n3'
+    ])
+    expect(past.map(({ beganAtMs, endedAtMs }) => endedAtMs! - beganAtMs)).toEqual(
+      Array(4).fill(80_000)
+    )
+  })
 })
 
 describe('the history', () => {

@@ -5,6 +5,7 @@ import {
   ackQuantileMs,
   type ClusterPoint,
   type ClusterStatus,
+  findingText,
   historyStepMs,
   lagOf,
   listedSets,
@@ -18,6 +19,7 @@ import { type RoutingTable, slotTotal } from '@ringset/routing-table'
 import { advise } from '../autoscale/measured-load.ts'
 import type {
   ClusterNode,
+  Comparison,
   History,
   Member,
   Overview,
@@ -163,9 +165,21 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
 }
 
 function groupFacts(view: RaftGroupView, status: ClusterStatus) {
-  const { leader, term, comparison } = view
-  const compared = comparison === undefined ? '' : verdictsText(comparison)
-  return { leader, term, spare: redundancyOf(view, status).spare, compared }
+  const { leader, term } = view
+  return { leader, term, spare: redundancyOf(view, status).spare, comparison: comparisonOf(view) }
+}
+
+function comparisonOf({ comparison }: RaftGroupView): Comparison | null {
+  if (comparison === undefined || comparison.verdicts.length < 2) return null
+  const { last, running, verdicts } = comparison
+  const has = (...wanted: string[]) => verdicts.some(({ verdict }) => wanted.includes(verdict))
+  const extent = last === null ? 'never' : has('uncompared') ? 'partial' : 'equal'
+  return {
+    result: has('outvoted', 'disputed') ? 'different' : extent,
+    last: last && { atMs: last.endedAtMs, text: findingText(last) },
+    replicas: verdictsText(comparison),
+    isRunning: running !== null
+  }
 }
 
 /** The view of the arbiter group. It also lists the nodes that belong to no set. */

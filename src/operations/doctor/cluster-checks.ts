@@ -67,7 +67,8 @@ function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundi
     disks: [`${reports.length} have enough free space`, diskOutlooks(facts).map(outlookText)[0]],
     storage: `since the nodes started, compactions wrote ${mebibytes(total('compacted_bytes'))} for ${mebibytes(total('written_bytes'))} of writes, and ${reads} found their row`,
     damage: 'no damaged files',
-    comparison: comparedText(groups),
+    // Replicas that were never compared have not passed.
+    comparison: groups.some(({ view }) => view.comparison?.last) && comparedText(groups),
     'client-ports': 'no refused pages or proxies',
     'rate-limits': delays.length > 0 ? delays : 'no rate limit has delayed a caller recently',
     sinks: mode === 'production' && sinks.length && `${counted(sinks.length, 'sink')} up to date`,

@@ -68,6 +68,11 @@ export async function refuseMistakenUids(call: Call, uids: readonly string[]): P
     if (!unknown || !(similarUid || knowsUsers(call) || isRunTogether(call, uid))) return
     // An erasure can be repeated.
     if (!similarUid && (await isRetired(call, uid))) return
+    // The console has no way to insist on a uid.
+    if (call.caller.via === 'console') {
+      const question = similarUid ? `; did you mean ${similarUid}?` : ''
+      throw new RingsetError('USER_UNKNOWN', `${uid} has no account${question}`)
+    }
     const remedy = call.caller.via === 'api' ? 'set `exact`' : 'add --exact'
     const advice = similarUid ? `did you mean ${similarUid}? If not,` : 'to use it anyway,'
     throw new RingsetError('USER_UNKNOWN', `${uid} has no account; ${advice} ${remedy}`)

@@ -42,6 +42,8 @@ const settingsAction = z.discriminatedUnion('do', [
     presentVersion: z.uint32().optional(),
     deletes: z.boolean().optional()
   }),
+  /** Rolls the settings back to before the change that deletes data. */
+  z.strictObject({ do: z.literal('cancel-deletion') }),
   z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),
   z.strictObject({ do: z.literal('remove-sink'), name: id }),
   z.strictObject({ do: z.literal('key-scopes'), name: keyName, scopes })
@@ -83,6 +85,7 @@ export const action = z.discriminatedUnion('do', [
   }),
   z.strictObject({ do: z.enum(['drain', 'undrain']), gateway: id }),
   z.strictObject({ do: z.literal('backup') }),
+  z.strictObject({ do: z.literal('compare') }),
   z.strictObject({ do: z.literal('trace'), uid, minutes: z.int().min(0).max(15) }),
   z.strictObject({ do: z.literal('revoke-key'), name: keyName }),
   apiAction,

@@ -10,6 +10,8 @@ import type {
   LogicView,
   NodeView,
   RaftGroupView,
+  Remedy,
+  RemedyStep,
   ReplicaView,
   SetView,
   TraceEvent,
@@ -80,16 +82,30 @@ export interface Member {
   readonly logics: readonly Pick<LogicView, 'id' | 'state'>[]
 }
 
+/** What is known about the equality of a group's replicas. */
+export interface Comparison {
+  /** `partial` means that the last comparison did not cover all replicas. */
+  readonly result: 'equal' | 'partial' | 'different' | 'never'
+  /** When the last comparison ended, and what it found. */
+  readonly last: { readonly atMs: number; readonly text: string } | null
+  /** The verdict on each replica. */
+  readonly replicas: string
+  readonly isRunning: boolean
+}
+
+/** An alert whose condition holds now. */
+export interface CurrentAlert extends Omit<Alert, 'remedy'> {
+  readonly remedy: Remedy
+}
+
 /** A set, or the arbiter group, whose `id` is empty. */
 export interface RaftGroup
   extends Pick<SetView, 'id' | 'state' | 'slots' | 'users'>,
     Pick<RaftGroupView, 'leader' | 'term'> {
   /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
-  /**
-   * What the last comparison says about each replica's rows. Empty if there is nothing to compare.
-   */
-  readonly compared: string
+  /** Null if there is nothing to compare. */
+  readonly comparison: Comparison | null
   /** The rate of new messages in the conversations whose home is this set. */
   readonly messagesPerSecond: number
   readonly members: readonly Member[]
@@ -249,14 +265,14 @@ export interface Overview
   readonly watermarks: Readonly<Record<Resource, number>>
   /** The time of the latest backup, or 0 if there is none. */
   readonly backupAtMs: number
-  readonly alerts: readonly Alert[]
+  readonly alerts: readonly CurrentAlert[]
   /** The newest entries of the audit log. */
   readonly tasks: readonly Task[]
   /** Null unless `ringset up` has started the cluster. */
   readonly lab: (LabState & { readonly canCut: boolean }) | null
 }
 
-export type { DiskOutlook }
+export type { DiskOutlook, Remedy, RemedyStep }
 export type Statistics = ApiResponse<'getStatistics'>
 
 /** Time series as columns of equal length. Null marks a missing value. */

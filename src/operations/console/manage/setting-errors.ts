@@ -18,7 +18,7 @@ export function inFormWords(error: RingsetError): RingsetError {
       (_, name, words, bound) => `${name}${words}${writtenValue(name, Number(bound))}`
     )
     .replace(/\b[a-z]\w*(?:\.[\w-]+|\[\d+\])+/g, path => placeOf(path) ?? path)
-  return new RingsetError(error.code, text, error.facts)
+  return new RingsetError(error.code, text, { remedy: 'Nothing was changed.', ...error.facts })
 }
 
 /** Describes a path such as `entry.rules[0].zone`; undefined unless it leads into a setting. */

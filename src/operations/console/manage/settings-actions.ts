@@ -4,6 +4,7 @@ import {
   checkSettable,
   forbiddenBy,
   refuseImplausible,
+  rolledBack,
   settableFields,
   settingOfYaml,
   typedValue,
@@ -36,6 +37,7 @@ export const pendingText = (pending: readonly string[]): string =>
 
 export async function prepareSettingsAction(scene: Scene, action: SettingsAction): Preparation {
   if (action.do === 'roll-back') return rollBack(scene, action)
+  if (action.do === 'cancel-deletion') return cancelDeletion(scene)
   const { name } = action
   const toggling = (setting: string, on: boolean) => () =>
     editList<string>(scene, setting, all => [
@@ -193,6 +195,20 @@ async function rollBack(scene: Scene, action: Of<'roll-back'>): Preparation {
         operator.rollback(version, `rollback to ${version} by ${comment}`, deletes)
       )
   }
+}
+
+/** Plans a rollback to the latest version that keeps data longer than the present settings do. */
+async function cancelDeletion(scene: Scene): Preparation {
+  const history = await withOperator(scene, operator => operator.history())
+  const present = history[0]?.values ?? {}
+  const config = configWith(scene, present)
+  const kept = [...history, { version: 0, values: {} }].find(({ values }) =>
+    deletionOf(configWith(scene, rolledBack(present, values)), config)
+  )
+  if (kept !== undefined) return await rollBack(scene, { do: 'roll-back', version: kept.version })
+  const text = 'no earlier version of the settings keeps more data'
+  const remedy = 'Correct the limit in the configuration file, and restart the nodes.'
+  throw new RingsetError('SETTINGS_VERSION_UNKNOWN', text, { remedy })
 }
 
 /** The configuration with these overrides. Throws SETTING_INVALID. */

@@ -49,14 +49,3 @@ export function moment(atMs: number): string {
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.')
 }
-
-/** Strips command-line advice from messages and remedies, which the console shares with the CLI. */
-export function withoutCommands(text: string, keepsFirst = true): string {
-  const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
-  const kept = clauses.filter(
-    (clause, i) =>
-      (keepsFirst && i === 0) ||
-      !/(^|`|: |run |use |with )(ringset|npm|npx) |(^|[ `])--[a-z]/i.test(clause)
-  )
-  return kept.length === clauses.length ? text : kept.join(' ').replace(/[;:](?=$| [A-Z])/g, '.')
-}

@@ -3,7 +3,7 @@ import type { Action, Plan, Task } from '@ringset/operations/console-api'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { mayAct, overview, signOut } from '../model/cluster.ts'
-import { sentence, withoutCommands } from '../model/format.ts'
+import { sentence } from '../model/format.ts'
 import { Failure, failOver, write } from '../model/server.ts'
 import { type Answer, Dialog, FailureNote, IconButton, Loaded, Prose } from './parts.tsx'
 
@@ -247,7 +247,7 @@ function TaskProgress({ task }: { readonly task: Task }) {
 export function taskText({ state, text, node }: Task): string {
   if (state === 'interrupted')
     return `Node ${node} has stopped responding. The cluster is consistent.`
-  return state === 'failed' ? withoutCommands(sentence(text)) : text
+  return state === 'failed' ? sentence(text) : text
 }
 
 /** Stops or resumes a long-running action. */

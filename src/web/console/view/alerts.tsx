@@ -1,8 +1,10 @@
-import type { Overview } from '@ringset/operations/console-api'
-import { duration, moment, sentence, withoutCommands } from '../model/format.ts'
+import type { CurrentAlert as Alert, Overview, Remedy } from '@ringset/operations/console-api'
+import { mayAct, overview } from '../model/cluster.ts'
+import { duration, moment } from '../model/format.ts'
+import { remedyParts } from '../model/remedy.ts'
+import { ActionButton } from './actions.tsx'
+import { Comparisons } from './comparison.tsx'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
-
-type Alert = Overview['alerts'][number]
 
 const levels = { fail: 'bad', warn: 'warn', ok: 'good' } as const
 
@@ -36,9 +38,9 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
               label="past alerts"
               columns={['Severity', 'Alert', 'Began', '#Lasted']}
               empty="No alert has fired in the last 90 days."
-              rows={joined(alerts).map(alert => [
+              rows={joined(alerts.map(alert => ({ ...alert, remedy: '' }))).map(alert => [
                 <Severity key="state" alert={alert} />,
-                <Advice key="text" text={alert.text} remedy="" />,
+                <Advice key="text" {...alert} />,
                 moment(alert.beganAtMs),
                 duration(alert.endedAtMs! - alert.beganAtMs)
               ])}
@@ -46,6 +48,7 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
           )}
         </Loaded>
       </Card>
+      <Comparisons now={now} />
       <Card title="Doctor" note="Checks of the whole cluster.">
         <Loaded answer={doctor}>
           {findings => (
@@ -55,14 +58,14 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
               empty="No findings."
               rows={findings
                 .toSorted((a, b) => order.indexOf(a.level) - order.indexOf(b.level))
-                .map(({ level, check, text, remedy }) => [
+                .map(({ level, check, text, remedy, steps = remedy }) => [
                   <Badge key="level" tone={levels[level]}>
                     {level}
                   </Badge>,
                   <span key="check" class="unbroken">
                     {check}
                   </span>,
-                  <Advice key="text" text={text} remedy={remedy && sentence(remedy)} />
+                  <Advice key="text" text={text} remedy={steps} />
                 ])}
             />
           )}
@@ -72,11 +75,14 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
   )
 }
 
-/** Merges related alerts into one row, since one cause often affects all nodes on a machine. */
+/**
+ * Merges alerts with the same remedy into one row, since one cause often affects all nodes on a
+ * machine.
+ */
 function joined(alerts: readonly Alert[]): Alert[] {
   const rows = new Map<string, Alert[]>()
   for (const alert of alerts) {
-    const key = `${alert.name} ${alert.firing} ${alert.endedAtMs}`
+    const key = JSON.stringify([alert.name, alert.firing, alert.endedAtMs, alert.remedy])
     rows.set(key, [...(rows.get(key) ?? []), alert])
   }
   return [...rows.values()].map(([first, ...others]) => {
@@ -90,17 +96,21 @@ function Severity({ alert: { firing, severity } }: { readonly alert: Alert }) {
   return <Badge tone={severity === 'critical' ? 'bad' : 'warn'}>{severity}</Badge>
 }
 
-function Advice({ text, remedy }: { readonly text: string; readonly remedy: string }) {
+function Advice({ text, remedy }: { readonly text: string; readonly remedy: Remedy }) {
+  const reader = { mayAct: mayAct.value, hasLab: Boolean(overview.value?.lab) }
   return (
     <div class="wide">
-      <Prose text={withoutCommands(text)} />
+      <Prose text={text} />
       <p class="note">
-        <Prose
-          text={
-            remedy &&
-            (withoutCommands(remedy, false) || 'See Troubleshooting in the documentation.')
-          }
-        />
+        {remedyParts(remedy, reader).map(part =>
+          typeof part === 'string' ? (
+            <Prose key={part} text={part} />
+          ) : (
+            <ActionButton key={part.label} action={part.action}>
+              {part.label}
+            </ActionButton>
+          )
+        )}
       </p>
     </div>
   )

@@ -1,5 +1,5 @@
 import type { ApiKeyFacts, Choices, Overview } from '@ringset/operations/console-api'
-import { duration, moment, number, withoutCommands } from '../model/format.ts'
+import { duration, moment, number } from '../model/format.ts'
 import { ActionButton } from './actions.tsx'
 import { Field, FormButton, FormDialog, issue, TenantField } from './forms.tsx'
 import { Badge, Card, Loaded, Prose, Table, type Tone, useRead } from './parts.tsx'
@@ -53,7 +53,7 @@ function Sinks({ now }: { readonly now: Overview }) {
             number(sink.missed),
             number(sink.setAside),
             sink.exporters.join(', '),
-            withoutCommands(sink.error || sink.warning),
+            <Prose key="error" text={sink.error || sink.warning} />,
             <Creator key="creator" creation={webhook?.creation} />,
             <div key="tools" class="tools">
               <ActionButton

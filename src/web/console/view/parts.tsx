@@ -3,7 +3,7 @@ import type { Reads } from '@ringset/operations/console-api'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { overview } from '../model/cluster.ts'
-import { sentence, withoutCommands } from '../model/format.ts'
+import { sentence } from '../model/format.ts'
 import { type Failure, read } from '../model/server.ts'
 
 interface CardProps {
@@ -110,7 +110,7 @@ export function FailureNote({ failure }: { readonly failure: Failure | undefined
   const remedy = failure.code === 'BAD_REQUEST' ? '' : failure.remedy
   return (
     <p class="failure" role="alert">
-      <Prose text={withoutCommands(`${sentence(failure.message)} ${remedy}`)} />
+      <Prose text={`${sentence(failure.message)} ${remedy}`} />
     </p>
   )
 }

@@ -1,7 +1,7 @@
 import { parseJson } from '@ringset/base/input'
 import type { SettingsFacts } from '@ringset/operations/console-api'
 import { useState } from 'preact/hooks'
-import { moment, withoutCommands } from '../model/format.ts'
+import { moment } from '../model/format.ts'
 import { ActionButton } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
@@ -93,7 +93,7 @@ function settingRow({ name, title, about, input, value, fileValue }: Setting) {
       })}
     >
       <p>
-        <Prose text={withoutCommands(about)} />
+        <Prose text={about} />
       </p>
       <ValueField input={input} value={value} />
       {['duration', 'size', 'yaml'].includes(input.kind) && (

@@ -105,7 +105,11 @@ export function RaftGroupCard({
           ))}
         </tbody>
       </table>
-      {group.compared && <p class="note">Rows: {group.compared}.</p>}
+      {group.comparison && (
+        <p class="note">
+          Rows: {group.comparison.replicas}. <a href="#alerts">Last comparison</a>
+        </p>
+      )}
     </Card>
   )
 }

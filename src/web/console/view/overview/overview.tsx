@@ -1,6 +1,6 @@
 import type { Overview } from '@ringset/operations/console-api'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
-import { clock, duration, number, percent, sentence, withoutCommands } from '../../model/format.ts'
+import { clock, duration, number, percent, sentence } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'
 import { closeForm, Field, FormButton, FormDialog } from '../forms.tsx'
 import { Badge, Card, Facts, Icon, Prose, Table } from '../parts.tsx'
@@ -29,7 +29,7 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
           <Card title="Recommendation">
             <ul class="effects">
               <li>
-                <Prose text={withoutCommands(now.scaling)} />
+                <Prose text={now.scaling} />
               </li>
             </ul>
           </Card>
@@ -59,7 +59,7 @@ export function Verdict({ now }: { readonly now: Overview }) {
           <span>{title}</span>
         </h1>
         <p>
-          <Prose text={withoutCommands(sentence(detail))} />
+          <Prose text={sentence(detail)} />
         </p>
       </div>
       <Facts
@@ -143,7 +143,7 @@ export function Problems({ now: { verdict } }: { readonly now: Overview }) {
       <ul class="effects">
         {texts.map(text => (
           <li key={text}>
-            <Prose text={withoutCommands(sentence(text))} />
+            <Prose text={sentence(text)} />
           </li>
         ))}
       </ul>
