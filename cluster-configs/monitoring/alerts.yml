@@ -559,7 +559,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Sink behind: {{ $labels.subject }}"
-          description: "If the receiver is failing, fix it and check it with `ringset app events test SINK`. If it is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`."
+          description: "If the sink fails, fix the receiver, and check it with `ringset app events test SINK`; if the receiver is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`."
       - alert: RingsetSinkMisconfigured
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkMisconfigured"})
         for: 5m

@@ -186,3 +186,41 @@ describe('an alert', { timeout: 6 * stepMs }, () => {
     expect(await setting('retention.maxCount')).toBe(0)
   })
 })
+
+describe('the console shows', { timeout: 6 * stepMs }, () => {
+  it('the latency of messages that only the server API sends', async () => {
+    await open('Metrics')
+    const chart = page.getByRole('img', { name: /Acknowledgement latency/ })
+    await eventually(async () => {
+      await send()
+      return await chart.getAttribute('aria-label')
+    }).toMatch(/server API, median: [\d.]+\sm?s/)
+  })
+
+  it('a banned user who was never seen, and each other user once', async () => {
+    const { api } = test.cluster.control
+    for (const uid of ['ghost', 'pardoned', 'bob']) await api.banUser({ uid })
+    await api.unbanUser({ uid: 'pardoned' })
+    await open('People')
+    await page.getByRole('row', { name: /ghost.*banned/ }).waitFor()
+    const people = page.getByRole('region', { name: 'Table of people' }).getByRole('link')
+    expect((await people.allTextContents()).sort()).toEqual(['ann', 'bob', 'ghost'])
+  })
+
+  it('older entries of the audit log only if there are any', async () => {
+    const rows = page.getByRole('region', { name: 'Table of actions' }).locator('tbody tr')
+    const older = page.getByRole('link', { name: 'Older' })
+    const addUpTo = async (total: number, present: number) => {
+      for (let i = present; i < total; i++) await test.cluster.control.api.kickUser({ uid: 'ann' })
+    }
+    await open('Audit log')
+    await rows.first().waitFor()
+    await addUpTo(50, await rows.count())
+    await eventually(() => rows.count()).toBe(50)
+    expect(await older.count()).toBe(0)
+    await addUpTo(51, 50)
+    await older.click()
+    await eventually(() => rows.count()).toBe(1)
+    expect(await older.count()).toBe(0)
+  })
+})

@@ -76,7 +76,7 @@ export function addAccountCommands(command: Command): void {
   })
 
   const list = command.command('list').description('list the accounts, with their roles')
-  list.option('--all', 'list the users with a profile or a conversation instead')
+  list.option('--all', 'list the users with a profile, a conversation or a ban instead')
   list.addOption(new Option('--banned', 'list the banned users instead').conflicts('all'))
   withCluster(list, 'ringset user list').action(
     ({ all, banned, ...options }: ClusterOptions & { all?: true; banned?: true }) =>

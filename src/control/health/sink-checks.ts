@@ -38,7 +38,7 @@ const fixReceiver = (id: string): string =>
 const speedUp =
   "if the receiver is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`"
 
-/** A sink that is suspended because its creator has left counts as paused, but cannot be resumed. */
+/** A sink whose creator has left is suspended. It counts as paused, but cannot be resumed. */
 function ifSuspended({ id }: SinkView, facts: Facts): Remedy | undefined {
   const creation = presentCreations(facts).find(
     ({ kind, name, state }) => kind === 'sink' && name === id && state === 'suspended'

@@ -82,9 +82,14 @@ export class ClusterHistory {
 /**
  * A quantile of ack latency, interpolated within its bucket as Prometheus does. Undefined without
  * messages.
+ * @param of `ack` for the messages of clients, and `apiAck` for those of the server API.
  */
-export function ackQuantileMs(values: Figures, share: number): number | undefined {
-  const counts = ackBoundsMs.map(bound => values[`ack/${bound}`] ?? 0)
+export function ackQuantileMs(
+  values: Figures,
+  share: number,
+  of: 'ack' | 'apiAck' = 'ack'
+): number | undefined {
+  const counts = ackBoundsMs.map(bound => values[`${of}/${bound}`] ?? 0)
   let rest = share * counts.reduce((sum, count) => sum + count, 0)
   for (const [i, count] of counts.entries()) {
     const lowerMs = ackBoundsMs[i - 1] ?? 0

@@ -23,6 +23,9 @@ const counters = {
   apiCalls: 'api_calls_total'
 }
 
+/** Maps each latency histogram to its underlying distribution. */
+const latencies = { ack: 'transfer_ack_ms', apiAck: 'api_send_ms' }
+
 /** How long the process was saturated while whole cores of its machine were idle. */
 export function saturationOf(points: readonly Point[]): Figures {
   // An event loop that is busy without using a core is waiting for the disk or for its CPU quota.
@@ -116,12 +119,14 @@ export class History {
       hostIdle: host.idleMs
     }
     for (const [name, counter] of Object.entries(counters)) totals[name] = counted.get(counter) ?? 0
-    let below = 0
-    for (const { bound, count } of metrics.distributions().get('transfer_ack_ms')?.cumulative() ??
-      []) {
-      if (!ackBoundsMs.includes(bound)) continue
-      totals[`ack/${bound}`] = count - below
-      below = count
+    for (const [name, distribution] of Object.entries(latencies)) {
+      let below = 0
+      for (const { bound, count } of metrics.distributions().get(distribution)?.cumulative() ??
+        []) {
+        if (!ackBoundsMs.includes(bound)) continue
+        totals[`${name}/${bound}`] = count - below
+        below = count
+      }
     }
     const levels: Figures & { users: number; connections: number } = {
       epoch: this.#parts.keeper.view().epoch,

@@ -123,8 +123,8 @@ class ConsoleService {
         keys: () => keyFacts(observer),
         settings: () => settingsFacts(place, observer),
         audit: async ({ name }) => {
-          const page = await tasks.page(name || undefined)
-          return { ...page, tasks: await tasksWithNames(place, page.tasks) }
+          const { items, ...page } = await tasks.page(name || undefined)
+          return { ...page, tasks: await tasksWithNames(place, items) }
         },
         reports: async () => ({ folder: place.folder.reportsFolder, reports: await reports.list() })
       },

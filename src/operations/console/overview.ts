@@ -289,7 +289,9 @@ export function historyColumns(points: readonly ClusterPoint[], afterMs: number)
     })
   const columns: Record<string, (number | null)[]> = {
     p50: columnOf(values => ackQuantileMs(values, 0.5)),
-    p99: columnOf(values => ackQuantileMs(values, 0.99))
+    p99: columnOf(values => ackQuantileMs(values, 0.99)),
+    apiP50: columnOf(values => ackQuantileMs(values, 0.5, 'apiAck')),
+    apiP99: columnOf(values => ackQuantileMs(values, 0.99, 'apiAck'))
   }
   for (const name of new Set([
     ...names,
@@ -300,7 +302,7 @@ export function historyColumns(points: readonly ClusterPoint[], afterMs: number)
     'signIns',
     'apiCalls'
   ])) {
-    if (!/^(acks?|stored|connections)\/|^epoch$/.test(name))
+    if (!/^(acks?|apiAck|stored|connections)\/|^epoch$/.test(name))
       columns[name] = columnOf(values => values[name] ?? 0)
   }
   return { atMs: rows.map(({ atMs }) => atMs), columns }

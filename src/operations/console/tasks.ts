@@ -3,7 +3,7 @@ import { within } from '@ringset/base/async'
 import { type AuditEntry, operatorRecords } from '@ringset/protocol/records'
 import { AuditLog, type Collection, failureText, operatorsOwner } from '@ringset/services/records'
 import type { Action } from './api/actions.ts'
-import type { Plan, Task } from './api/console-api.ts'
+import type { ListPage, Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 import { inFormWords } from './manage/setting-errors.ts'
 
@@ -117,9 +117,11 @@ export class Tasks {
   }
 
   /** A page of the audit log. @param after the id of the last entry of the previous page. */
-  async page(after: string | undefined): Promise<{ tasks: Task[]; isPartial: boolean }> {
-    const { entries, isPartial } = await this.#audit.list(pageCount, after)
-    return { tasks: tasksOf(entries, this.#stored?.entries), isPartial }
+  async page(after: string | undefined): Promise<ListPage<Task>> {
+    // One more entry shows whether there is a next page.
+    const { entries, isPartial } = await this.#audit.list(pageCount + 1, after)
+    const items = tasksOf(entries.slice(0, pageCount), this.#stored?.entries)
+    return { items, next: entries.length > pageCount ? items.at(-1)!.id : undefined, isPartial }
   }
 
   close(): void {

@@ -47,6 +47,9 @@ import { problemOf } from './problem.ts'
 import { type Answered, withReceipt } from './receipts.ts'
 import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
+/** The methods whose duration is the latency of a message. */
+const sendingMethods = ['SendMessage', 'SendMessages']
+
 /** A call, as a transport has received it. */
 export interface Incoming {
   readonly method: DescMethod
@@ -220,13 +223,16 @@ export class Dispatcher {
 
   /** @param caller the caller, or undefined if the call was not authenticated. */
   #record(name: string, caller: Caller | undefined, startMs: number, problem?: Plain<Problem>) {
+    const durationMs = this.#ports.clock.nowMs() - startMs
+    if (problem === undefined && sendingMethods.includes(name))
+      this.#metrics.observe('api_send_ms', durationMs)
     const uid = caller?.actsAs
     const tenants = this.#ports.table().table
     this.#options.recordRequest?.({
       type: 'request.api',
       name,
       outcome: problem?.code ?? 'ok',
-      durationMs: this.#ports.clock.nowMs() - startMs,
+      durationMs,
       uid,
       caller: uid === undefined ? caller?.name : undefined,
       tenant: (uid === undefined ? caller?.tenant : tenantOf(uid, tenants))?.id,

@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '@ringset/control/status'
 import type { RunningCluster } from '@ringset/operations/launch'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { type Injected, LabFaults } from './lab-faults.ts'
 
 /** Kills `n1` in term 2, which replica `leader` leads. Then `n2` wins term 3. */
@@ -16,7 +16,7 @@ async function electionsAfterKill(leader: number, known: object, role = 'followe
     }
   })
   const faults = new LabFaults({ node, killNode() {} } as unknown as RunningCluster)
-  const replicas = [1, 2, 3].map(id => ({ id, node: `n${id}`, role }))
+  const replicas = [1, 2, 3].map(id => ({ id, node: `n${id}`, role, voter: true }))
   const status = { arbiter: { replicas: [] }, sets: [{ id: 's1', router: { ...known, replicas } }] }
   const started: Injected[] = []
   await faults.inject('kill', 'n1', status as unknown as ClusterStatus, injected =>
@@ -39,4 +39,51 @@ it.each([
 
 it('no election is measured for a node that no longer leads', async () => {
   expect(await electionsAfterKill(3, { leader: 'n1', term: 1 })).toEqual([])
+})
+
+it.each([
+  ['the leader', 'n2', 3],
+  ['the leader, which is elected again', 'n2', 2],
+  ['a follower', 'n3', 1]
+])('an election is measured after a long outage that begins with %s', async (_, second, winner) => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  vi.advanceTimersByTime(1_000)
+  const running = new Set(['n2', 'n3'])
+  let raft = { term: 2, leader: 2 }
+  const node = (id: string) => ({
+    async watch(_: number, signal: AbortSignal, onObservation: (sight: object) => void) {
+      while (!signal.aborted) {
+        if (!running.has(id)) throw new Error('unreachable')
+        onObservation({ replicas: [{ set: 's1', replica: Number(id[1]), ...raft }] })
+        await new Promise(resolve => setTimeout(resolve, 100))
+      }
+    }
+  })
+  const faults = new LabFaults({
+    node,
+    killNode: (id: string) => running.delete(id),
+    startNode: (id: string) => running.add(id),
+    isRunning: (id: string) => running.has(id)
+  } as unknown as RunningCluster)
+  faults.active.set('n1', 'kill')
+  const replicas = [1, 2, 3].map(id => ({ id, node: `n${id}`, voter: true }))
+  const router = { leader: 'n2', term: 2, replicas }
+  const status = {
+    arbiter: { replicas: [] },
+    sets: [{ id: 's1', router }]
+  } as unknown as ClusterStatus
+  const started: Injected[] = []
+  await faults.inject('kill', second, status, injected => started.push(injected))
+  await vi.advanceTimersByTimeAsync(1_000)
+  raft = { term: 2, leader: 0 }
+  await vi.advanceTimersByTimeAsync(119_000)
+  expect(faults.isHolding).toBe(true)
+  for (const id of ['n1', second]) await faults.inject('restore', id, status, () => {})
+  raft = { term: 3, leader: winner }
+  await vi.advanceTimersByTimeAsync(1_000)
+  expect(started[0]!.elections).toEqual([
+    { set: 's1', leader: `n${winner}`, afterMs: expect.closeTo(120_000, -3) }
+  ])
+  expect(faults.isHolding).toBe(false)
 })

@@ -75,3 +75,21 @@ it.each(['unknown', 'fails'] as const)(
     expect(state.findings).toEqual([expect.stringMatching(/^it is unknown whether any of 10 /)])
   }
 )
+
+it('traffic that was left running says when it stopped, until it is started again', () => {
+  const ground = {
+    startProbe: () => new Promise<LabProbe>(() => {}),
+    wasDown: () => false,
+    log() {}
+  }
+  const traffic = new LabTraffic(idleLab, ground)
+  traffic.expire()
+  expect(traffic.state().expiredAtMs).toBe(null)
+  traffic.set(true)
+  traffic.expire()
+  expect(traffic.state()).toMatchObject({ traffic: 'off', expiredAtMs: expect.any(Number) })
+  const next = new LabTraffic(traffic.state(), ground)
+  expect(next.state().expiredAtMs).toBe(traffic.state().expiredAtMs)
+  next.set(true)
+  expect(next.state().expiredAtMs).toBe(null)
+})

@@ -15,7 +15,7 @@ export interface TrafficGround {
 
 export type Effect = Pick<Incident, 'longestWaitMs' | 'checked'>
 
-type Results = Pick<LabState, 'checked' | 'failed' | 'findings' | 'waits'>
+type Results = Pick<LabState, 'checked' | 'failed' | 'findings' | 'waits' | 'expiredAtMs'>
 
 /** The messages of one probe. Times are `performance.now` timestamps. */
 interface Round {
@@ -67,6 +67,7 @@ export class LabTraffic {
   #checked: Checked
   #failed: number
   #findings: readonly string[]
+  #expiredAtMs: number | null
   readonly #earlierWaits: LabState['waits']
 
   /** @param earlier the results of earlier lab processes, to which this one adds. */
@@ -75,6 +76,7 @@ export class LabTraffic {
     this.#checked = earlier.checked
     this.#failed = earlier.failed
     this.#findings = earlier.findings
+    this.#expiredAtMs = earlier.expiredAtMs
     this.#earlierWaits = earlier.waits
   }
 
@@ -95,7 +97,15 @@ export class LabTraffic {
   set(isWanted: boolean): void {
     if (isWanted && !this.#isWanted) this.#dueMs = 0
     this.#isWanted = isWanted
+    this.#expiredAtMs = null
     if (!isWanted) this.#endPresent()
+  }
+
+  /** Stops traffic that was left running, and records when. */
+  expire(): void {
+    if (!this.#isWanted) return
+    this.set(false)
+    this.#expiredAtMs = Date.now()
   }
 
   /**
@@ -146,6 +156,7 @@ export class LabTraffic {
       checked: this.#checked,
       failed: this.#failed,
       findings: this.#findings,
+      expiredAtMs: this.#expiredAtMs,
       waits: this.#rounds.length === 0 ? this.#earlierWaits : [...bars].sort(([a], [b]) => a - b)
     }
   }

@@ -91,6 +91,7 @@ class Lab {
       this.#files.publish({ ...this.#state(), traffic: 'off' })
     } finally {
       clearInterval(looking)
+      this.#faults.stopWatching()
       this.#observed.close()
       this.#sound.close()
     }
@@ -98,7 +99,7 @@ class Lab {
 
   #isOver(): boolean {
     const quietMs = performance.now() - this.#orderedAtMs
-    if (quietMs > labMs) this.#traffic.set(false)
+    if (quietMs > labMs) this.#traffic.expire()
     const hasTraffic = this.#traffic.phase !== 'off'
     if (hasTraffic) return quietMs > labMs + checkMs
     return quietMs > (this.#faults.isHolding ? labMs : lingerMs)

@@ -211,7 +211,7 @@ export interface Incident {
   readonly node: string
   /** Empty unless the command has failed. */
   readonly error: string
-  /** The groups that the node led. `afterMs` is null until a new leader is elected. */
+  /** The groups that the fault left without a leader. `afterMs` is null until one is elected. */
   readonly elections: readonly {
     readonly set: string
     readonly leader: string | null
@@ -225,6 +225,8 @@ export interface Incident {
 
 export interface LabState {
   readonly traffic: 'off' | 'starting' | 'on' | 'checking'
+  /** When the traffic stopped because no command had arrived for ten minutes; otherwise null. */
+  readonly expiredAtMs: number | null
   readonly acked: number
   readonly checked: Checked
   /** The requests of the test users that failed after all retries. */
@@ -427,7 +429,7 @@ export interface Reads {
   readonly trace: Trace
   readonly keys: readonly ApiKeyFacts[]
   readonly settings: SettingsFacts
-  readonly audit: { readonly tasks: readonly Task[]; readonly isPartial: boolean }
+  readonly audit: Omit<ListPage<Task>, 'items'> & { readonly tasks: readonly Task[] }
   readonly reports: { readonly folder: string; readonly reports: readonly DrillReport[] }
 }
 

@@ -21,6 +21,7 @@ import type { LabState } from '../api/console-api.ts'
 
 export const idleLab: LabState = {
   traffic: 'off',
+  expiredAtMs: null,
   acked: 0,
   checked: { messages: 0, lost: 0, duplicated: 0, unknown: 0 },
   failed: 0,

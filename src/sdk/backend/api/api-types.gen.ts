@@ -2724,7 +2724,7 @@ export interface Methods<Options> {
   readonly searchMessages: (request?: SearchMessagesRequest, options?: Options) => Promise<SearchMessagesResponse>
   /** Returns the online state and the connected devices of up to 500 users, including users who hide their state from their contacts. Needs the scope `users:read`. */
   readonly getUsers: (request: GetUsersRequest, options?: Options) => Promise<GetUsersResponse>
-  /** Lists the users who have a profile or a conversation, in no particular order. A user who gets the first conversation during the listing may appear twice. Needs the scope `users:read`. */
+  /** Lists the users who have a profile, a conversation or a ban, in no particular order. A user who gets the first conversation during the listing may appear twice. Needs the scope `users:read`. */
   readonly listUsers: (request?: ListUsersRequest, options?: Options) => Promise<ListUsersResponse>
   /** Tells whether a uid looks like a mistake. Only a cluster with built-in accounts or OpenID Connect knows its users; any other reports no mistake. Needs the scope `users:read`. */
   readonly checkUser: (request: CheckUserRequest, options?: Options) => Promise<CheckUserResponse>

@@ -11,20 +11,17 @@ const tones: Readonly<Record<Task['state'], Tone>> = {
   stopped: 'warn',
   interrupted: 'warn'
 }
-/** The size of a full page. A shorter page is the last. */
-const fullPage = 40
 const ways = { console: 'console', control: 'control port', api: 'server API' }
 
 export function AuditPage({ query }: { readonly query: URLSearchParams }) {
   const after = query.get('after') ?? ''
   const answer = useRead('audit', 3_000, after)
-  const shown = answer.value?.tasks ?? []
-  const last = shown.length >= fullPage ? shown.at(-1) : undefined
+  const next = answer.value?.next
   const tools = (
     <>
       {answer.value?.isPartial && <Badge tone="warn">Partial: a set is down</Badge>}
       {after && <a href="#audit">Newest</a>}
-      {last && <a href={`#audit?after=${last.id}`}>Older</a>}
+      {next && <a href={`#audit?after=${next}`}>Older</a>}
     </>
   )
   return (

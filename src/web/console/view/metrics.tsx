@@ -26,7 +26,12 @@ function panelsOf({ columns }: History, { sets }: Overview): Panel[] {
     { title: 'Throughput: messages per second', lines: messages, ...rate },
     {
       title: 'Acknowledgement latency',
-      lines: { p50: 'median', p99: '99th percentile' },
+      lines: {
+        p50: 'clients, median',
+        p99: 'clients, 99th percentile',
+        apiP50: 'server API, median',
+        apiP99: 'server API, 99th percentile'
+      },
       format: duration,
       leastMax: 4
     },

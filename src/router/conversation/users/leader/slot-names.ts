@@ -1,11 +1,12 @@
 import { escapeUid, isUid, readSession } from '@ringset/protocol'
 import { namesPage, type PayloadOf, parseRecordKey, scopePrefix } from '@ringset/protocol/packets'
-import { directoryRecords, probePrefix } from '@ringset/protocol/records'
+import { directoryRecords, keyIn, probePrefix } from '@ringset/protocol/records'
 import { exists, groupInfoRows } from '#conversation/groups/state/groups.ts'
 import { roomSettingsRows } from '#conversation/hooks.ts'
 import type { Host } from '#conversation/host.ts'
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import { recordRows, recordSeparator } from '#conversation/records/state/records.ts'
+import { accessRows } from '#conversation/users/state/access.ts'
 import { resultOf } from '#kernel/leader/steps.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import { scanAhead } from '#kernel/moves/batches/slot-scan.ts'
@@ -21,6 +22,7 @@ import { isRetired } from './retired-uids.ts'
 type Request = PayloadOf<'NAMES'>
 type Scanned = NonNullable<PayloadOf<'NAMES_OK'>['scanned']>
 
+const profileKey = keyIn(directoryRecords.profile)
 const pageBytes = 64 * 1024
 /** How many later slots one request probes for a prefix, and how many of them concurrently. */
 const probedSlots = 256
@@ -33,7 +35,7 @@ const probesAtOnce = 32
 export function* slotNames(host: Host, request: Request): Generator<Wait, PayloadOf<'NAMES_OK'>> {
   const page = yield* namesOfSlot(host, request)
   if (!request.scansAhead) return page
-  const kinds = [groupInfoRows, recordRows.name, userRows]
+  const kinds = [accessRows, groupInfoRows, recordRows.name, userRows]
   page.scanned =
     request.prefix || request.of === 'rooms'
       ? yield* probeAhead(host, request)
@@ -44,8 +46,8 @@ export function* slotNames(host: Host, request: Request): Generator<Wait, Payloa
 /** The row ranges of a slot that a request covers. They ascend, so one cursor serves them all. */
 function rangesOf(slot: number, { groups, of, prefix = '' }: Request) {
   if (of === 'rooms') return [rangeOfPrefix(slotRowKey(slot, roomSettingsRows, prefix))]
-  if (!groups)
-    return [recordRows.name, userRows].map(kind => rangeOfPrefix(slotRowKey(slot, kind, prefix)))
+  const kinds = [...(of === 'owners' ? [] : [accessRows]), recordRows.name, userRows]
+  if (!groups) return kinds.map(kind => rangeOfPrefix(slotRowKey(slot, kind, prefix)))
   return [rangeOfPrefix(slotRowKey(slot, groupInfoRows, `group/${escapeUid(prefix)}`))]
 }
 
@@ -104,8 +106,8 @@ function listedGroup({ machine, rows }: Host, { slot, id }: SlotRowName): string
 }
 
 /**
- * Returns the uid to list for a row. Records count only for users without conversations, so that
- * each user is listed once.
+ * Returns the uid to list for a row. Records count only for users without conversations, and a
+ * ban only for users without a profile either, so that each user is listed once.
  * @param isOwner whether to list retired users, and those with any record instead of a profile.
  */
 function listedUser(
@@ -113,13 +115,16 @@ function listedUser(
   { slot, kind, id }: SlotRowName,
   isOwner: boolean
 ): string | undefined {
-  const { rows } = host
+  const { rows, machine } = host
   const [uid = '', key = ''] = id.split(recordSeparator)
   if (kind === recordRows.name) {
     const isProfile = parseRecordKey(key).collection === directoryRecords.profile.name
     if (!isProfile && !(isOwner && key.startsWith(scopePrefix('user')))) return undefined
-    if (rows.get(slotRowKey(slot, userRows, uid)) !== undefined) return undefined
+  } else if (kind === accessRows) {
+    if (machine.access.bannedSinceMs(rows, slot, uid) === 0) return undefined
+    if (machine.records.get(rows, { slot, owner: uid }, profileKey) !== undefined) return undefined
   }
+  if (kind !== userRows && rows.get(slotRowKey(slot, userRows, uid)) !== undefined) return undefined
   if (!isUid(uid) || uid.startsWith(probePrefix)) return undefined
   return !isOwner && isRetired(host, uid) ? undefined : uid
 }

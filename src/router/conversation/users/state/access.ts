@@ -52,6 +52,9 @@ const ended = list(uint(), signInLimits.ended)
 const tenantBan = struct({ isGuest: bool() })
 const noneRevoked: readonly number[] = []
 
+/** The name of this kind of row. */
+export const accessRows = 'access'
+
 export const isBan = (change: AnyUserChange): boolean => change === 'ban' || change === 'tenant-ban'
 
 const initialVisibility: Visibility = { visible: true, changes: 0 }
@@ -63,7 +66,7 @@ const initialVisibility: Visibility = { visible: true, changes: 0 }
 export class Access extends SlotTable<AccessRow> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
-      name: 'access',
+      name: accessRows,
       version: 1,
       holds: 'numbers',
       grantsAccess: true,

@@ -1,5 +1,5 @@
 import type { Checked, Incident, LabState, Overview } from '@ringset/operations/console-api'
-import { clock, counted, duration, number, sentence } from '../../model/format.ts'
+import { clock, counted, duration, moment, number, sentence } from '../../model/format.ts'
 import { ActionButton, act } from '../actions.tsx'
 import { Chart } from '../chart.tsx'
 import { Card, Facts, Icon, Table } from '../parts.tsx'
@@ -60,6 +60,12 @@ export function Lab({ lab, now }: { readonly lab: LabState; readonly now: Overvi
           ['Lost', checked.messages + checked.unknown > 0 ? <Lost key="lost" lab={lab} /> : '–']
         ]}
       />
+      {lab.expiredAtMs !== null && (
+        <p role="status">
+          The traffic stopped at {moment(lab.expiredAtMs)}, because the test ends ten minutes after
+          your last action in it.
+        </p>
+      )}
       {newest && stallsGateway(newest, now) && (
         <p class="note">
           {newest.node} also has a gateway, whose connections have stayed open. Its users wait until

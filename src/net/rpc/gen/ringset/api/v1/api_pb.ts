@@ -3500,7 +3500,7 @@ export const ServerApi: GenService<{
     input: typeof GetUsersRequestSchema;
     output: typeof GetUsersResponseSchema;
   },
-  /** Lists the users who have a profile or a conversation, in no particular order. A user who gets the first conversation during the listing may appear twice. */
+  /** Lists the users who have a profile, a conversation or a ban, in no particular order. A user who gets the first conversation during the listing may appear twice. */
   listUsers: {
     methodKind: "unary";
     input: typeof ListUsersRequestSchema;

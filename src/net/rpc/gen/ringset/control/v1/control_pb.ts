@@ -326,7 +326,7 @@ export const ReadHistoryResponseSchema: GenMessage<ReadHistoryResponse> = /*@__P
 export type HistoryPoint = Message<"ringset.control.v1.HistoryPoint"> & {
   /** End of the period, in ms since 1970. */
   atMs: bigint;
-  /** Values of 0 are omitted. Per second: `messages/SET` (see `accepted_messages`), `acks/SET`, `pushes`, `shed`, `signIns`, `apiCalls`, and `ack/BOUND` for the messages that took up to BOUND ms and over half of that. Of the process: `users`, `connections`, `cores`, `rssBytes`. Of the machine, from 0 to 1: `cpuShare`, `memoryShare`, `diskShare`. For scaling: `epoch`, `connections/SET`, and `stored/SET` for the messages per second that it has stored as the leader. `loopShare` is the utilization of the event loop, from 0 to 1, and `idleCores` the number of idle cores that the process may use. */
+  /** Values of 0 are omitted. Per second: `messages/SET` (see `accepted_messages`), `acks/SET`, `pushes`, `shed`, `signIns`, `apiCalls`, and `ack/BOUND` for the messages that took up to BOUND ms and over half of that, with `apiAck/BOUND` for those of the server API. Of the process: `users`, `connections`, `cores`, `rssBytes`. Of the machine, from 0 to 1: `cpuShare`, `memoryShare`, `diskShare`. For scaling: `epoch`, `connections/SET`, and `stored/SET` for the messages per second that it has stored as the leader. `loopShare` is the utilization of the event loop, from 0 to 1, and `idleCores` the number of idle cores that the process may use. */
   values: { [key: string]: number };
 };
 
