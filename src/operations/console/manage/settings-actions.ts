@@ -4,7 +4,6 @@ import {
   checkSettable,
   forbiddenBy,
   refuseImplausible,
-  rolledBack,
   settableFields,
   settingOfYaml,
   typedValue,
@@ -13,7 +12,7 @@ import {
 } from '@ringset/control/config'
 import { refuseDeletion } from '@ringset/node/console'
 import { operatorRecords, webhookOwner } from '@ringset/protocol/records'
-import { sinkSettings } from '@ringset/routing-table'
+import { rolledBack, sinkSettings } from '@ringset/routing-table'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import {
   type Overrides,
