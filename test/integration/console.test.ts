@@ -88,6 +88,28 @@ async function expectAccessible(): Promise<void> {
 }
 
 describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
+  it('shows the last comparison of the replicas, and compares them on request', async () => {
+    await seeSafe()
+    await open('Alerts')
+    const row = page
+      .getByRole('region', { name: 'Table of comparisons' })
+      .getByRole('row', { name: 'Set s2' })
+    await row.getByRole('cell', { name: 'not compared', exact: true }).waitFor()
+    const findings = page.getByRole('region', { name: 'Table of findings' })
+    await findings.waitFor()
+    expect(await findings.getByText('have not been compared').count()).toBe(0)
+    await confirm(page, 'Compare now')
+    await seeDone('Compare the replicas')
+    await eventually(() => row.getByRole('cell').allTextContents()).toEqual([
+      'Set s2',
+      'equal',
+      expect.stringMatching(/\d\d:\d\d/),
+      expect.stringMatching(/^Equal on \S+, \S+, \S+.* rows are equal/)
+    ])
+    await expectAccessible()
+    await open('Cluster')
+  })
+
   it('adds a set and kills a leader under traffic, and shows both', async () => {
     await seeSafe()
     await press(page, 'Start traffic')
@@ -121,28 +143,6 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     await press(page, 'Confirm')
     await open('Cluster')
     await see('12 of 12')
-  })
-
-  it('shows the last comparison of the replicas, and compares them on request', async () => {
-    await seeSafe()
-    await open('Alerts')
-    const row = page
-      .getByRole('region', { name: 'Table of comparisons' })
-      .getByRole('row', { name: 'Set s2' })
-    await row.getByRole('cell', { name: 'not compared', exact: true }).waitFor()
-    const findings = page.getByRole('region', { name: 'Table of findings' })
-    await findings.waitFor()
-    expect(await findings.getByText('have not been compared').count()).toBe(0)
-    await confirm(page, 'Compare now')
-    await seeDone('Compare the replicas')
-    await eventually(() => row.getByRole('cell').allTextContents()).toEqual([
-      'Set s2',
-      'equal',
-      expect.stringMatching(/\d\d:\d\d/),
-      expect.stringMatching(/^Equal on \S+, \S+, \S+.* rows are equal/)
-    ])
-    await expectAccessible()
-    await open('Cluster')
   })
 
   it('keeps the wait and the loss of an outage that outlasts the timeout of clients', async () => {

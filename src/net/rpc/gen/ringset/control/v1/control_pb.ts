@@ -2463,7 +2463,7 @@ export const VisitTenantRequestSchema: GenMessage<VisitTenantRequest> = /*@__PUR
 
 /** A page of such a visit. */
 export type VisitTenantResponse = Message<"ringset.control.v1.VisitTenantResponse"> & {
-  /** The users who have a profile or a conversation. */
+  /** The users who have a profile, a conversation or a ban. */
   users: string[];
   /** The groups. */
   groups: string[];
