@@ -40,6 +40,10 @@ end
 complete -c ringset -f -a '(__ringset_complete)'`
 }
 
+/**
+ * @command completion: print the completion script for bash, zsh or fish
+ * @order 260
+ */
 export function configureCompletion(command: Command): void {
   const shell = command.createArgument('<shell>', 'your shell').choices(Object.keys(scripts))
   withExample(

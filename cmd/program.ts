@@ -31,7 +31,7 @@ export async function createProgram(words?: readonly string[]): Promise<Command>
     const command = commands.get(parent)!.command(path.at(-1)!, { isDefault })
     commands.set(name, command.summary(summary).description(summary))
     const isWanted = words === undefined || wanted === name || (isDefault && wanted === parent)
-    if (isWanted && load) (await load())(command)
+    if (isWanted && load) await (await load())(command)
   }
   const help = program
     .command('help')

@@ -5,6 +5,7 @@ import { toolFeatures } from '@ringset/features/tools'
 import { keyIn } from '@ringset/protocol/records'
 import { describe, expect, it } from 'vitest'
 import { commandTable } from '../../cmd/command-table.ts'
+import { commandTables } from '../../cmd/packaging/command-tables.ts'
 import { generatedTables } from '../../cmd/packaging/features/generated-tables.ts'
 import { coreSchema } from '../../src/control/config/schema/schema.ts'
 import { limitTable } from '../../src/limits/limit-table.ts'
@@ -27,12 +28,13 @@ it('each folder in src/features is in the list', () => {
   )
 })
 
-it.each([...Object.entries(generatedTables(nodeFeatures)), ...featurePages()])(
-  '%s is current (`npm run gen && npm run docs`)',
-  (path, text) => {
-    expect(readText(path)).toBe(text)
-  }
-)
+it.each([
+  ...Object.entries(generatedTables(nodeFeatures)),
+  ...Object.entries(commandTables()),
+  ...featurePages()
+])('%s is current (`npm run gen && npm run docs`)', (path, text) => {
+  expect(readText(path)).toBe(text)
+})
 
 it('no two parts of the program define the same section, command or limit', () => {
   const sections = [

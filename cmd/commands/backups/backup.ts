@@ -25,6 +25,8 @@ interface FolderOptions extends CreateOptions {
 }
 
 /**
+ * @command backup: create, verify or list backups
+ * @order 120
  * @json backup create: `{directory, format, version, cluster, clusterId, atMs, secretFingerprint,
  * namedFiles, groups: [{set, index, term, rows, sizeBytes}], files: {count, sizeBytes, missing,
  * deleted, lost}, omittedFiles, archive: {rows, lost, sizeBytes}, omittedArchive, lacks, keep:

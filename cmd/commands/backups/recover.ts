@@ -48,6 +48,8 @@ interface RecoverOptions extends ReplayOptions, Omit<Choices, 'from'>, MovePace 
 const plansMax = 5
 
 /**
+ * @command recover: repair diverged replicas or a lost majority
+ * @order 140
  * @json recover: `{plans: [{atRisk: [{set, afterMs}], abandoned: [{set, node}], arbiters, resumed,
  * retired, droppedMessages, exportedMessages, exportFile, replay}], isRecovered}`
  */

@@ -76,6 +76,8 @@ interface Plan {
 const replayChoices = ['newer', 'until', 'resetPasswords', 'deletions', 'links'] as const
 
 /**
+ * @command restore: restore a cluster from a backup
+ * @order 130
  * @json restore: `{clusterId, origin: {clusterId, backupAtMs}, mode, steps, warnings, replay,
  * recoveryKey, done, changed}`
  */

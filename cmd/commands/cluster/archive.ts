@@ -31,6 +31,8 @@ import { backupArgument, withBackupFolder, withBackupSource } from '../backups/b
 const noteEveryMs = 5_000
 
 /**
+ * @command backup archive: check and repair the archive in PostgreSQL
+ * @order 10
  * @json backup archive status: `{owner, isOwn, gaps: [{session, from, to, state}], hasAbandoned}`
  * @json backup archive refill: as `backup archive status`, with `stored`
  * @json backup archive accept-loss: `{gaps, done}`

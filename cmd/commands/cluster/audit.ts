@@ -19,7 +19,11 @@ interface AuditOptions extends ClusterOptions {
 
 type Entry = ResponseOf<'listAuditLog'>['entries'][number]
 
-/** @json app audit: `{entries: [{at, actor, via, node, action, state, result}], hasMore}` */
+/**
+ * @command app audit: show who changed what, newest first
+ * @order 20
+ * @json app audit: `{entries: [{at, actor, via, node, action, state, result}], hasMore}`
+ */
 export function configureAudit(command: Command): void {
   command
     .option('--actor <name>', 'only the actions of this API key, certificate or console user')

@@ -25,6 +25,8 @@ import { noteWarnings } from '../../output/warnings.ts'
 import { addSettingsCommands } from './settings.ts'
 
 /**
+ * @command config: change settings, check a file or explain its fields
+ * @order 110
  * @json config check: `{file, ok, problems: [{line, column, field, rule, text}], warnings}`
  * @json config explain: the fields
  */

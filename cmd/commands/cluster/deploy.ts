@@ -72,6 +72,8 @@ interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions, 
 const example = 'ringset deploy init --hosts chat.example.com --acme you@example.com'
 
 /**
+ * @command deploy: install on servers; manage machines and certificates
+ * @order 90
  * @json deploy init: `{ publicUrl, machines: [{ host, nodes, folder }], promises, warnings, sets,
  * processes, reason, block, recoveryKey }`
  * @json deploy update: as `deploy init`, without `reason`, `block` and `recoveryKey`

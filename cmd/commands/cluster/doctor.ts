@@ -28,6 +28,8 @@ interface DoctorCommandOptions extends ClusterOptions {
 const colours: Readonly<Record<Level, Colour>> = { ok: 'green', warn: 'yellow', fail: 'red' }
 
 /**
+ * @command doctor: find problems and suggest remedies
+ * @order 40
  * @json doctor: `{ok, findings: [{check, level, text, remedy}]}`; `level` is `ok`, `warn` or
  * `fail`
  */

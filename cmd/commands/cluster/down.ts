@@ -10,7 +10,11 @@ import { exitCodes, print, printJson, StopSignals } from '@ringset/operations/te
 import type { Command } from 'commander'
 import { stopText } from '../../output/stop-text.ts'
 
-/** @json down: `{cluster, stopped: [{id, pid, how, ms}]}` */
+/**
+ * @command down: stop the local cluster
+ * @order 20
+ * @json down: `{cluster, stopped: [{id, pid, how, ms}]}`
+ */
 export function configureDown(command: Command): void {
   withExample(withJson(withFoundData(command)), 'ringset down')
   command.action((options: DataOptions & JsonOptions) => down(options))

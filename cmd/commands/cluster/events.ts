@@ -43,6 +43,8 @@ const times = 'oldest, now, an age such as 15m, or a time such as 2026-03-01T12:
 const passingErrors = /^(TIMEOUT|UNREACHABLE|NO_LEADER|NOT_LEADER|SET_UNAVAILABLE|CANCELLED)$/
 
 /**
+ * @command app events: print the event journal, or manage its sinks
+ * @order 30
  * @json app events list: one event per line
  * @json app events sinks: `{sinks: [{id, state, waiting, lagMs, missed, setAside, warning, error,
  * exporters}]}`

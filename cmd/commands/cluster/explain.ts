@@ -5,7 +5,11 @@ import { emit, paint, print, printJson, printText, tableLines } from '@ringset/o
 import type { Command } from 'commander'
 import { errorPage } from '../../output/error-page.ts'
 
-/** @json explain: `{code, number, outcome, retry, summary, remedy}` */
+/**
+ * @command explain: explain an error code
+ * @order 250
+ * @json explain: `{code, number, outcome, retry, summary, remedy}`
+ */
 export function configureExplain(command: Command): void {
   command.argument('[code]', 'an error code (default: list all)')
   command.option('--markdown', 'print docs/reference/errors.md')

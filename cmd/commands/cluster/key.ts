@@ -40,6 +40,13 @@ interface CreateOptions extends ClusterOptions {
 }
 
 /**
+ * @command app: manage API keys, bots, webhooks, events and canary releases
+ * @order 180
+ */
+
+/**
+ * @command app key: create, list or revoke server API keys
+ * @order 10
  * @json app key create: `{key, name, scopes, tenant, callsPerSecond, created, expires, pending}`
  * @json app key list: `{keys}`
  * @json app key revoke: `{name, pending}`; with `--leaked` also `{id, since, disabled, isPartial}`

@@ -51,6 +51,8 @@ type RotateOptions = ClusterOptions & { readonly force?: true }
 const reloadWaitMs = 6_000
 
 /**
+ * @command deploy pki: manage certificates and the cluster secret
+ * @order 40
  * @json deploy pki init: as `deploy pki show`
  * @json deploy pki issue, deploy pki renew: `{ credentials }`
  * @json deploy pki show: `{ ca, secret, credentials: [{ role, name, file, hosts, issuer, trusts,

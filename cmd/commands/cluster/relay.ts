@@ -30,7 +30,11 @@ interface InitOptions extends DataOptions, JsonOptions {
 const example =
   'ringset deploy relay init sydney --data deploy --certificate chain.pem --key key.pem'
 
-/** @json deploy relay init: `{id, folder, warnings}` */
+/**
+ * @command deploy relay: set up or run a relay near distant users
+ * @order 30
+ * @json deploy relay init: `{id, folder, warnings}`
+ */
 export function configureRelay(command: Command): void {
   withExample(command, example)
   const init = command

@@ -9,6 +9,10 @@ import {
 } from '../../replica-changes.ts'
 import { configureCompare } from './compare-replicas.ts'
 
+/**
+ * @command set replica: add, promote or remove replicas of a set, or change its leader
+ * @order 20
+ */
 export function configureRouter(command: Command): void {
   withExample(command, 'ringset set replica hand-over s1', 'ringset set replica add s1 --node s1-d')
   configureHandOver(command)

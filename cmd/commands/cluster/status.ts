@@ -16,7 +16,9 @@ import { statusLines } from '../../output/status-lines.ts'
 const settleMs = 1_000
 
 /**
- * Loads the views that features add, and returns the function that configures the command.
+ * Also loads the views that features add.
+ * @command status: show the state of the cluster
+ * @order 30
  * @json status: `{problems, warnings, publicUrl, cluster, clusterId, mode, epoch, clusterVersion,
  * arbiter: {leader, term, commit, replicas}, sets: [{id, state, home, isAway, slots, users,
  * sessions, appends, leaving, outboxes: [{to, waiting}], router: {leader, term, commit, joint,
@@ -28,17 +30,15 @@ const settleMs = 1_000
  * `{days: [{date, dailyActiveUsers, weeklyActiveUsers, monthlyActiveUsers, newUsers, messages,
  * peakConnections, databaseBytes, fileBytes, isPartial}], activeUsersError, sets, isPartial}`
  */
-export async function loadStatus(): Promise<(command: Command) => void> {
+export async function configureStatus(command: Command): Promise<void> {
   const views = await Promise.all(toolFeatures.flatMap(feature => feature.statusView?.() ?? []))
-  return command => {
-    for (const view of views) view.addOptions(command)
-    const examples = views.flatMap(view => view.examples)
-    withCluster(command, 'ringset status', 'ringset status --json', ...examples)
-    command.action(async (options: ClusterOptions) => {
-      for (const view of views) if (await view.show(command)) return
-      await status(options)
-    })
-  }
+  for (const view of views) view.addOptions(command)
+  const examples = views.flatMap(view => view.examples)
+  withCluster(command, 'ringset status', 'ringset status --json', ...examples)
+  command.action(async (options: ClusterOptions) => {
+    for (const view of views) if (await view.show(command)) return
+    await status(options)
+  })
 }
 
 async function status(options: ClusterOptions): Promise<void> {

@@ -61,6 +61,9 @@ interface UpOptions extends DataOptions, JsonOptions {
 const refreshMs = 1000
 
 /**
+ * @command up: start a local cluster
+ * @order 10
+ * @heading Start and observe
  * @json up: `{cluster, data, epoch, nodes: [{id, pid, roles, addresses: {peer, control,
  * clients}}], sets: [{id, leader}], web, api}`
  */

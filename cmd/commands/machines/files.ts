@@ -12,7 +12,11 @@ interface CopyOptions extends ClusterOptions {
   readonly finish?: true
 }
 
-/** @json deploy files copy: `{copied}` */
+/**
+ * @command deploy files: move attachments to another store
+ * @order 20
+ * @json deploy files copy: `{copied}`
+ */
 export function configureFiles(command: Command): void {
   const example = 'ringset deploy files move --s3 https://s3.example.com/bucket --s3-key key.txt'
   withExample(command, example)

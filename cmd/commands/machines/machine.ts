@@ -43,6 +43,8 @@ export interface ChangeOptions extends MaintenanceOptions, SiteOptions, StoreOpt
 }
 
 /**
+ * @command deploy machine: add, replace or remove machines of a deployment
+ * @order 10
  * @json deploy machine add, deploy machine replace, deploy machine remove, deploy machine
  * rebalance, deploy files move: `{hosts, steps, done, notes, weakened}`
  */

@@ -54,7 +54,11 @@ const settleMs = 30_000
  */
 const damagedAfterMs = 10_000
 
-/** @json upgrade: as `node restart`; with `--finalize`: `{clusterVersionBefore, clusterVersion}` */
+/**
+ * @command upgrade: install this version, roll it back, or finalize it
+ * @order 100
+ * @json upgrade: as `node restart`; with `--finalize`: `{clusterVersionBefore, clusterVersion}`
+ */
 export function configureUpgrade(command: Command): void {
   command.addOption(
     new Option(

@@ -23,6 +23,8 @@ interface HistoryOptions extends ConversationOptions {
 }
 
 /**
+ * @command chat history: print the messages of a conversation
+ * @order 20
  * @json chat history: the messages, as `listen` prints them; a note on stderr if the newest ones
  * may be missing
  */

@@ -35,7 +35,11 @@ type SendOptions = ConversationOptions &
 
 const timeoutMs = 20_000
 
-/** @json send: `{session, msgid, duplicate, ms}`, and `files`, `hops` */
+/**
+ * @command send: send one message
+ * @order 190
+ * @json send: `{session, msgid, duplicate, ms}`, and `files`, `hops`
+ */
 export function configureSend(command: Command): void {
   withContent(withConversation(command.argument('[text]', 'text of the message'), 'to'))
   const another = (path: string, before: string[] = []) => [...before, path]

@@ -12,6 +12,8 @@ import type { Command } from 'commander'
 import { addMemberCommands } from '../../replica-changes.ts'
 
 /**
+ * @command node arbiter: list, add, promote or remove arbiters
+ * @order 90
  * @json node arbiter list: `{leader, term, commit, arbiters: [{id, node, address, role, voter,
  * match, applied, epoch}]}`
  */

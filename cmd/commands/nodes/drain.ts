@@ -10,6 +10,8 @@ import type { Command } from 'commander'
 import { type DrainOptions, runPlan, showDrain } from './zone.ts'
 
 /**
+ * @command node drain: move all work off a node, and say when it is safe to stop
+ * @order 50
  * @json node drain: `{node, state, changed, seconds, isSafeToStop}`; with `--dry-run`: `{node,
  * work, obstacles}`
  */
@@ -60,7 +62,11 @@ async function riskNow(control: ClusterControl, id: string): Promise<RingsetErro
   return stopFault(sample, [id], { withoutDrained: true })
 }
 
-/** @json node undrain: `{node, state, changed, seconds}` */
+/**
+ * @command node undrain: cancel the drain of a node
+ * @order 60
+ * @json node undrain: `{node, state, changed, seconds}`
+ */
 export function configureUndrain(command: Command): void {
   withCluster(command.argument('<id>', 'the node'), 'ringset node undrain m1')
   command.action((id: string, options: ClusterOptions) =>

@@ -5,7 +5,11 @@ import { type ClusterOptions, sampleOf, withCluster, withControl } from '@ringse
 import { durationText, print, printJson, tableLines } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 
-/** @json node list: `{nodes}`, as in `status` */
+/**
+ * @command node list: list the nodes, with their state and roles
+ * @order 10
+ * @json node list: `{nodes}`, as in `status`
+ */
 export function configureNodeList(command: Command): void {
   withCluster(command, 'ringset node list').action(async (options: ClusterOptions) => {
     const { nodes } = clusterStatus(await withControl(options, sampleOf))
@@ -20,7 +24,11 @@ export function configureNodeList(command: Command): void {
   })
 }
 
-/** @json set list: `{sets}`, as in `status` */
+/**
+ * @command set list: list the sets, with their leaders and gateways
+ * @order 10
+ * @json set list: `{sets}`, as in `status`
+ */
 export function configureSetList(command: Command): void {
   withCluster(command, 'ringset set list').action(async (options: ClusterOptions) => {
     const { sets } = clusterStatus(await withControl(options, sampleOf))

@@ -22,7 +22,11 @@ const pollMs = 1_000
 const readBytesMax = 16 * 1024 * 1024
 const cursorPrefix = '-- cursor: '
 
-/** @json node logs: always JSON lines */
+/**
+ * @command node logs: print the log of a node, as JSON lines
+ * @order 20
+ * @json node logs: always JSON lines
+ */
 export function configureLogs(command: Command): void {
   command
     .argument('<id>', 'the node')

@@ -46,6 +46,9 @@ type NodeOptions = DataOptions & JsonOptions
 type RunOptions = DataOptions & { readonly config: string; readonly secrets?: string }
 
 /**
+ * @command node: list, drain, restart or stop nodes; read logs
+ * @order 60
+ * @heading Operate
  * @json node run, deploy relay run, chat open, chaos lab, completion: –
  * @json node start, node resume: `{id, pid, state}`
  * @json node stop, node kill: `{id, pid, state, ms, interruptions}`

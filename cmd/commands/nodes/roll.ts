@@ -12,6 +12,8 @@ import {
 } from '../machines/rolling-restart.ts'
 
 /**
+ * @command node restart: restart some or all nodes, one at a time
+ * @order 40
  * @json node restart: `{nodes: [{id, ms, versionBefore, version}], left, seconds, acked, lost,
  * duplicated, errors, longestGapMs, findings, effect, clusterVersion}`; with `--dry-run`:
  * `{changes, left, pauseMs, interruptions}`

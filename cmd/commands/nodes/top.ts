@@ -27,6 +27,8 @@ interface TopOptions extends ClusterOptions {
 }
 
 /**
+ * @command node top: show live rates of the cluster
+ * @order 30
  * @json node top: one object per line: `{at, cluster, epoch, arbiter: {leader, term}, connections,
  * perSecond: {messages, acks, pushes, commits}, sets: [{id, state, leader, term, commit,
  * connections, users, perSecond}], nodes: [{id, state, cores, rssBytes, eventLoopP99Ms}]}`

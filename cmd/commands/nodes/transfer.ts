@@ -25,6 +25,8 @@ function windowSeconds(text: string): number {
 }
 
 /**
+ * @command node gateway: drain a gateway, or cancel its drain
+ * @order 70
  * @json node gateway drain, node gateway undrain: `{transfer, node, state, connections, moved,
  * seconds, changed}`
  */

@@ -17,6 +17,8 @@ export interface DrainOptions extends ClusterOptions {
 }
 
 /**
+ * @command node zone: drain a zone or a site, or cancel its drain
+ * @order 80
  * @json node zone drain: `{zone, nodes, state, changed, seconds}`; with `--dry-run`: `{zone,
  * nodes, work, obstacles}`
  * @json node zone undrain: `{zone, nodes, state, changed, seconds}`

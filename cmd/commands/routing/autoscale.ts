@@ -33,7 +33,11 @@ interface Options extends SetTargetOptions, JsonOptions {
   readonly command?: string
 }
 
-/** @json set autoscale: one line whenever the recommendation changes: `{text, step, state}` */
+/**
+ * @command set autoscale: recommend or apply scaling changes based on load
+ * @order 50
+ * @json set autoscale: one line whenever the recommendation changes: `{text, step, state}`
+ */
 export function configureAutoscale(command: Command): void {
   command
     .option('--apply', 'make the changes, until Ctrl-C; without this, only recommend')

@@ -34,6 +34,8 @@ interface SetOptions extends ClusterOptions {
 }
 
 /**
+ * @command app canary: route some users to another version of your handlers
+ * @order 40
  * @json app canary set: `{epoch, changed, rules: [{version, percent, uids, prefixes, logics: [{id,
  * set, node, version, state}]}], others, handlers}`
  * @json app canary list: `{epoch, rules, others, handlers, handlerFigures}`

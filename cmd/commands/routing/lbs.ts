@@ -26,6 +26,8 @@ function ipAddress(text: string): string {
 const sdkVersion = matching(/^\d+(\.\d+)*([-+]\S*)?$/, 'a version, such as 1.4.0')
 
 /**
+ * @command route gateways: explain which gateways a client gets
+ * @order 30
  * @json route gateways: `{uid, set, tenant, rule, pool, network, zone, gateways: [{id, node,
  * state, pool, zone, weight, addresses}], fallbacks, relays: [{id, addresses, selectedBy}]}`
  */

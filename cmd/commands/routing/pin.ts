@@ -37,6 +37,8 @@ interface RemoveOptions extends PinOptions {
 }
 
 /**
+ * @command set pin: pin a user, group or tenant to a set
+ * @order 40
  * @json set pin add, set pin remove: `{uid, tenant, prefix, first, slots, set, owners: {SET:
  * slots}, moving, moved, total, aborted, changed, seconds}`, where `uid` or `tenant` is empty;
  * with `--dry-run` `moves: [{slot, from, to}]` in place of the last five

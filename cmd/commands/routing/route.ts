@@ -6,6 +6,14 @@ import { clean, exitCodes, paint, print, printJson, tableLines } from '@ringset/
 import type { Command } from 'commander'
 
 /**
+ * @command route: show the routing table, and the set and gateways of a user
+ * @order 80
+ */
+
+/**
+ * @command route user: show which set serves a user, and why (the default)
+ * @order 10
+ * @isDefault
  * @json route user: `{uid, slot, slotCount, slotEpoch, set, why, tenant, pinnedTo, pinnedBy,
  * tenantPinned, movingTo, version, rule, logics: [{id, node, version}], asRuled, leader, online:
  * [{deviceId, class, transfer, connId, sinceMs}], epoch}`

@@ -62,6 +62,8 @@ interface AddOptions extends SetOptions {
 const longTimeoutMs = 60_000
 
 /**
+ * @command set: list, add or remove sets; move slots, leaders and replicas
+ * @order 70
  * @json set add: `{set, moved, total, aborted, seconds}`; with `--dry-run` `{set, weight, nodes,
  * moves: [{slot, from, to}]}`
  * @json set remove: `{set, moved, total, aborted, seconds, removed}`; with `--dry-run` `{set,

@@ -31,6 +31,8 @@ interface MoveOptions extends ClusterOptions, MovePace {
 const hint = '`ringset status` shows them, `ringset set slot abort` aborts them'
 
 /**
+ * @command set slot: move slots between sets
+ * @order 30
  * @json set slot move, set slot rebalance: `{moved, total, seconds, aborted, longestPauseMs}`;
  * with `--dry-run` `{moves: [{slot, from, to, sizeBytes, conversations}]}`
  * @json set slot abort: `{aborted, moved}`

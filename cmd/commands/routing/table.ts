@@ -33,6 +33,8 @@ type TableOptions = ClusterOptions & {
 const changesShown = 5
 
 /**
+ * @command route table: print the routing table
+ * @order 20
  * @json route table: the table, or `{from, to, changes}`; with `--watch` one line for each:
  * `{epoch, node, atMs, arrival}`
  */

@@ -54,6 +54,8 @@ const suspensionHelp = {
 const namedMax = 20
 
 /**
+ * @command tenant: add, move, suspend or erase a tenant
+ * @order 160
  * @json tenant add, tenant move, tenant remove: `{moved, total, seconds, aborted, newHandles:
  * {UID: handle}, isComplete}`; with `--dry-run` `{tenant, prefix, orders, names: {users, groups,
  * examples}, isIsolated, hasRetention, reindexes, moves: [{slot, from, to}]}`. `tenant add` without

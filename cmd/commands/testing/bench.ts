@@ -42,6 +42,8 @@ interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
 export const onlineMax = 25_000
 
 /**
+ * @command bench: run benchmarks on this machine
+ * @order 240
  * @json bench messages: `{suite, acked, results: [{name, perSecond, p50Ms, p99Ms, …, parts,
  * perMessage, usage}], environment}`
  * @json bench population: as `bench messages`, with one result for each phase

@@ -112,6 +112,9 @@ const verdictCodes = {
 } as const
 
 /**
+ * @command chaos: run failure drills and simulations
+ * @order 230
+ * @heading Test and look up
  * @json chaos list: the scenarios; for a cluster, each has `obstacle`: a string or null
  * @json chaos follow: `{summary, steps: [{at, kind, from, to?, text}], omitted}`; `kind` is
  * `client`, `hop`, `commit`, `fault` or `log`

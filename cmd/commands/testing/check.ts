@@ -25,7 +25,11 @@ interface CheckOptions extends JsonOptions {
 
 const chunkBytes = 1024 * 1024
 
-/** @json chaos check: `{verdict, checks: [{name, ok, detail, examples}], …}` */
+/**
+ * @command chaos check: check the history of a run
+ * @order 20
+ * @json chaos check: `{verdict, checks: [{name, ok, detail, examples}], …}`
+ */
 export function configureCheck(command: Command): void {
   command
     .argument('<file>', 'history of a run (see docs/reference/history-format.md)')

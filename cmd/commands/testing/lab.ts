@@ -3,6 +3,10 @@ import { StopSignals } from '@ringset/operations/terminal'
 import { runLab } from '@ringset/verify/chaos'
 import type { Command } from 'commander'
 
+/**
+ * @command chaos lab: run the console's test traffic and faults
+ * @order 30
+ */
 export function configureLab(command: Command): void {
   withExample(withFoundData(command), 'ringset chaos lab')
   command.action(async ({ data }: DataOptions) => {

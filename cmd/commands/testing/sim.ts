@@ -58,6 +58,8 @@ const freshSeeds = 20
 const shrinkRunsMax = 80
 
 /**
+ * @command chaos sim: simulate clusters with faults in virtual time
+ * @order 10
  * @json chaos sim: `{seeds, failures: [{seed, check, text, replay}], virtualSeconds, realSeconds,
  * events, marks, missing}`; with `--message`, as `chaos follow`
  */

@@ -33,7 +33,11 @@ const destructiveMethods: readonly string[] = [
 const nameOf = ({ localName }: DescMethod): string =>
   localName.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
 
-/** @json api: always the response */
+/**
+ * @command api: call any API method, for example for profiles or reactions
+ * @order 220
+ * @json api: always the response
+ */
 export function configureApi(command: Command): void {
   command
     .argument('[method]', 'such as send-message (default: list the methods)')

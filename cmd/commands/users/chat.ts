@@ -27,6 +27,16 @@ import type { Command } from 'commander'
 const shownAtStart = 20
 const timeoutMs = 20_000
 
+/**
+ * @command chat: chat in the terminal, read history, or search messages
+ * @order 210
+ */
+
+/**
+ * @command chat open: chat in the terminal (the default)
+ * @order 10
+ * @isDefault
+ */
 export function configureChat(command: Command): void {
   withConversation(command)
   withExample(

@@ -8,7 +8,11 @@ import { print, printJson } from '@ringset/operations/terminal'
 import type { Command } from 'commander'
 import { webAddresses } from '../../output/status-lines.ts'
 
-/** @json console: `{links}` */
+/**
+ * @command console: print the links to the web console
+ * @order 50
+ * @json console: `{links}`
+ */
 export function configureConsole(command: Command): void {
   withCluster(command, 'ringset console')
   command.action(async (options: ClusterOptions) => {

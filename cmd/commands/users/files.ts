@@ -72,7 +72,11 @@ async function upload(files: Files, session: string, path: string): Promise<Atta
   )
 }
 
-/** @json chat download: `[{id, path, sizeBytes}]` */
+/**
+ * @command chat download: save the attachments of a message
+ * @order 40
+ * @json chat download: `[{id, path, sizeBytes}]`
+ */
 export function configureDownload(command: Command): void {
   command
     .argument('<msgid>', 'the message', msgidArgument)

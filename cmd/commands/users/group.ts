@@ -75,6 +75,8 @@ const userChanges = {
 } as const
 
 /**
+ * @command group: manage groups, their members, and rooms
+ * @order 170
  * @json group create, group set, group add, group remove, group decline, group mute, group unmute,
  * group role, group set-owner, group leave, group dissolve, group delete: `{group, msgid,
  * changed}`

@@ -21,6 +21,8 @@ interface ListenOptions extends ClusterOptions {
 }
 
 /**
+ * @command listen: print messages as they arrive
+ * @order 200
  * @json listen: one message per line: `{session, msgid, from, deviceId, clientMsgId, type, body,
  * at}` (`bodyBase64` instead of `body` for bodies that are not text), and if present the parts of
  * [structured content](../build/client.md#structured-content), `editedAt`, `recalled`, `pinned`

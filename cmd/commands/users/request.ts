@@ -6,7 +6,11 @@ import type { Command } from 'commander'
 
 type RequestOptions = ClusterOptions & { readonly as: string }
 
-/** @json app request: `{result}` */
+/**
+ * @command app request: call a handler as a user
+ * @order 50
+ * @json app request: `{result}`
+ */
 export function configureRequest(command: Command): void {
   command
     .argument('<name>', 'name of the handler, such as orders.cancel')

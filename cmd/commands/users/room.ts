@@ -46,6 +46,8 @@ interface SetOptions extends ClusterOptions {
 }
 
 /**
+ * @command group room: listen or send to a room, show it or change its settings
+ * @order 10
  * @json group room listen: one object per line: `{room, id, from, type, body, at}`
  * @json group room send: `{room, id}`
  * @json group room show: `{room, set, listeners, gateways, kept, keep, readOnly, banned}`

@@ -34,7 +34,11 @@ interface SearchOptions extends ConversationOptions {
   readonly before?: number
 }
 
-/** @json chat search: as `chat history`, newest first */
+/**
+ * @command chat search: find words in the messages that a user may read
+ * @order 30
+ * @json chat search: as `chat history`, newest first
+ */
 export function configureSearch(command: Command): void {
   withUser(command)
     .argument('[words...]', 'a message must contain all of them')

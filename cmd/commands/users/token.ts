@@ -6,7 +6,11 @@ type TokenOptions = ClusterOptions & { readonly ttl: number }
 
 const daySeconds = 86_400
 
-/** @json user token: `{token, expires}` */
+/**
+ * @command user token: create a connect token for a user
+ * @order 10
+ * @json user token: `{token, expires}`
+ */
 export function configureToken(command: Command): void {
   command
     .argument('<uid>', 'uid of the user')

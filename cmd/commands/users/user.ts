@@ -40,6 +40,9 @@ const methods = {
 } as const
 
 /**
+ * @command user: invite, ban, import, export or erase users; create tokens
+ * @order 150
+ * @heading Users and applications
  * @json user kick, user ban, user unban: `{uid, change, changed, connections, isPartial}`
  * @json user sign-out: as `user kick`; without a uid `{tenant, change, pending}`
  * @json user show: `{uid, set, banned, bannedSince, signedOutAt, online}`

@@ -5,9 +5,13 @@ import { packagePath } from '@ringset/control/machine'
 import { nodeFeatures } from '@ringset/features/node'
 import { ServerApi } from '@ringset/net/proto/api'
 import { grpcPathOf } from '@ringset/net/rpc'
+import { commandTables } from '../command-tables.ts'
 import { generatedTables } from './generated-tables.ts'
 
-for (const [path, text] of Object.entries(generatedTables(nodeFeatures))) {
+for (const [path, text] of Object.entries({
+  ...generatedTables(nodeFeatures),
+  ...commandTables()
+})) {
   writeFileSync(packagePath(path), text)
 }
 

@@ -1,16 +1,6 @@
 import type { ToolFeature } from '@ringset/operations/cli'
+import { commands } from './commands.gen.ts'
 
 export const botTools: ToolFeature = {
-  commands: [
-    {
-      name: 'app bot',
-      summary: 'create, list, change or delete bots',
-      load: async () => (await import('./tools/bot-command.ts')).configureBot
-    },
-    {
-      name: 'app webhook',
-      summary: 'manage the incoming webhooks of a group',
-      load: async () => (await import('./tools/webhook-command.ts')).configureWebhook
-    }
-  ]
+  commands
 }

@@ -1,12 +1,7 @@
 import type { ToolFeature } from '@ringset/operations/cli'
+import { commands } from './commands.gen.ts'
 
 export const callTools: ToolFeature = {
-  commands: [
-    {
-      name: 'chat call',
-      summary: 'list or end calls, or publish a live stream',
-      load: async () => (await import('./tools/call-command.ts')).configureCall
-    }
-  ],
+  commands,
   doctor: async () => (await import('./tools/call-checks.ts')).callChecks
 }

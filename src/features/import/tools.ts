@@ -1,11 +1,6 @@
 import type { ToolFeature } from '@ringset/operations/cli'
+import { commands } from './commands.gen.ts'
 
 export const importTools: ToolFeature = {
-  commands: [
-    {
-      name: 'user import',
-      summary: 'import people and history from Slack',
-      load: async () => (await import('./tools/import-command.ts')).configureImport
-    }
-  ]
+  commands
 }

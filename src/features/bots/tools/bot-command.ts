@@ -29,6 +29,7 @@ interface BotOptions extends ClusterOptions {
   readonly newKey?: true
 }
 
+/** @command app bot: create, list, change or delete bots */
 export function configureBot(command: Command): void {
   withExample(command, 'ringset app bot create deploy', 'ringset app bot list')
   const webhook = [

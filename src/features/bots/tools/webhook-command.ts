@@ -17,6 +17,7 @@ import {
 import { Bots } from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'
 
+/** @command app webhook: manage the incoming webhooks of a group */
 export function configureWebhook(command: Command): void {
   withExample(command, 'ringset app webhook create team Alerts --as ann')
   const add = (usage: string, about: string, example: string) =>

@@ -4,6 +4,7 @@ import { clean, note, print, printJson, tableLines } from '@ringset/operations/t
 import type { Command } from 'commander'
 import { configureStream } from './stream-command.ts'
 
+/** @command chat call: list or end calls, or publish a live stream */
 export function configureCall(command: Command): void {
   const listing = command
     .command('list')

@@ -28,6 +28,7 @@ interface ImportOptions extends ClusterOptions {
 
 const barColumns = 20
 
+/** @command user import: import people and history from Slack */
 export function configureImport(command: Command): void {
   withExample(command, 'ringset user import slack export.zip')
   const slack = command

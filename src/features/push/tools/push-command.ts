@@ -5,6 +5,7 @@ import { type Weekday, weekdays } from '@ringset/protocol/features'
 import { Personal, Push, type PushDevice } from '@ringset/sdk/internal/client'
 import type { Command } from 'commander'
 
+/** @command user push: list, test or remove the push subscriptions of a user */
 export function configurePush(command: Command): void {
   const ofUser = (name: string, summary: string): Command =>
     withCluster(
