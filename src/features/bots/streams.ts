@@ -114,7 +114,7 @@ export class Streams {
       const stored = await this.#streams.get(owner, key)
       const earlier = stored ? undefined : await this.#ends.get(owner, key)
       const known = (stored ?? earlier)?.value
-      if (known !== undefined) await this.#checkRetry(owner, known, piece)
+      if (known !== undefined) await this.#refuseOtherContent(owner, known, piece)
       if (earlier !== undefined) return earlier.value
       let stream = stored?.value ?? (await this.#begin(owner, piece))
       if (stream.state === 'open' && (index >= stream.pieces || piece.last)) {
@@ -160,7 +160,11 @@ export class Streams {
     )
   }
 
-  async #checkRetry(
+  /**
+   * Refuses other content for an index that the stream has passed. The index alone makes a retry
+   * harmless; the hashes keep a sender that reuses an id from losing its text without an error.
+   */
+  async #refuseOtherContent(
     owner: string,
     { id, pieces, digests }: Pick<StreamEnd, 'id' | 'pieces' | 'digests'>,
     piece: Piece

@@ -87,7 +87,8 @@ const methods = {
     callers: [],
     reveals: 'anything',
     names: { uid: 'user', numbers: 'text' },
-    retry: 'routers',
+    retry: 'once',
+    sharesKeys: true,
     paging: 'none',
     example: {
       needs: 'a SIP trunk',

@@ -132,11 +132,8 @@ export const callRecords = {
     grantsAccess: false,
     ...passing
   }),
-  /**
-   * A dial-out of the user, without its numbers. It is kept for a day, under the hash of its
-   * `Idempotency-Key`.
-   */
-  receipt: collection({
+  /** A dial-out of the last day, without its numbers. The quota limits them: see `DialOuts`. */
+  counted: collection({
     name: 'dial-receipt',
     schema: z.object({ id: z.string(), limitAtMs: z.number(), contentId: z.string() }),
     holds: 'numbers',

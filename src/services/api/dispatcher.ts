@@ -402,12 +402,12 @@ export class Dispatcher {
       })
       return await (entry ? audit.record(entry, run) : run())
     }
-    const { retry } = method
+    const { retry, sharesKeys } = method
     if (idempotency === undefined || !needsReceipt(retry, idempotency)) {
       const answer = await audited()
       return { answer, isReplayed: 'duplicate' in answer && answer.duplicate === true }
     }
-    const keyed = { caller, retry, idempotency, names: namesOf(method.names, request) }
+    const keyed = { caller, retry, sharesKeys, idempotency, names: namesOf(method.names, request) }
     return await withReceipt(this.#ports, keyed, async () =>
       jsonOf(described.output, await audited())
     )

@@ -159,6 +159,11 @@ export interface Method<Request, Response, State = unknown> {
   /** Data that the request does not name must be filtered with `call.caller.owns`. */
   readonly names: Names<Request>
   readonly retry: Retry
+  /**
+   * Whether an `Idempotency-Key` also holds for other back ends, so that a retry after a change of
+   * the API key has no effect. They get the first answer, which must therefore contain no secret.
+   */
+  readonly sharesKeys?: true
   readonly paging: Paging<Response>
   readonly example: Example<Request>
   /**

@@ -10,7 +10,7 @@
  *
  * Invariants:
  * - A call whose answer is stored never runs again, until its receipt expires.
- * - Only the caller who has made a call can get its answer.
+ * - Only the caller who has made a call can get its answer, unless the method has `sharesKeys`.
  * - Nothing that keeps a receipt from being stored also blocks a revocation.
  */
 
@@ -42,6 +42,7 @@ type Stored = ValueOfCollection<typeof receiptRecords.ofUser>
 export interface KeyedCall {
   readonly caller: Pick<Caller, 'name' | 'via' | 'key' | 'actsAs' | 'tenant'>
   readonly retry: Retry
+  readonly sharesKeys?: true | undefined
   readonly idempotency: Idempotency
   /** The users, groups and rooms in the request. */
   readonly names: readonly string[]
@@ -105,13 +106,14 @@ class Receipt {
   readonly #attempt = randomInt(2 ** 47)
 
   constructor(ports: Ports, call: KeyedCall) {
-    const { caller, idempotency, names } = call
+    const { caller, idempotency, names, sharesKeys } = call
     const { actsAs, key, via, name, tenant } = caller
     const { records, tokenKeys, config } = ports
     this.#ports = ports
     this.#call = call
     this.#records = records.collection(receiptRecords[actsAs ? 'ofUser' : 'ofBackEnd'])
-    this.#key = hashOf([actsAs ?? key?.hash ?? [via, name], idempotency.id])
+    const backEnd = sharesKeys ? [] : (key?.hash ?? [via, name])
+    this.#key = hashOf([actsAs ?? backEnd, idempotency.id])
     this.#owner = actsAs ?? names.find(isUid) ?? `${tenant?.prefix ?? ''}#receipts-${this.#key[0]}`
     this.#seal = { secrets: tokenKeys.value, purpose: 'receipt', subject: this.#key }
     const lifetimeMs = isRetryId(idempotency.given) ? retryIdMs : config.limits.idempotencyWindowMs

@@ -1,16 +1,17 @@
-import { noMetrics, RingsetError } from '@ringset/base'
+import { noMetrics, RingsetError, silentLog } from '@ringset/base'
 import { pause } from '@ringset/base/async'
 import { callLimits } from '@ringset/protocol/features'
 import { recordLimits } from '@ringset/protocol/packets'
-import { highestLevel } from '@ringset/routing-table'
+import { featureLevels, highestLevel } from '@ringset/routing-table'
 import type { ServiceContext } from '@ringset/services/foundation'
 import { Records } from '@ringset/services/records'
-import type { RecordPort } from '@ringset/services/testing'
+import { type RecordPort, withReceipt } from '@ringset/services/testing'
 import { MemoryMixer } from '@ringset/test/support/calls/memory-mixer.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { callTargetOf } from '../call-access.ts'
 import { CallStore } from '../call-store.ts'
+import { callApi } from '../methods.ts'
 import { DialOutPollers } from './dial-out-pollers.ts'
 import { DialOuts, type DialRequest } from './dial-outs.ts'
 
@@ -92,6 +93,17 @@ class World {
     return node.dialOuts.start({ ...request, ...more })
   }
 
+  /** Dials as the API does, with a receipt. */
+  async call(numbers: string[], key = 'key', node = this.api, name = 'shop') {
+    const config = { limits: { idempotencyWindowMs: 86_400_000 } }
+    const ports = { ...node, tokenKeys: { value: [Buffer.from('a')] }, config, log: silentLog }
+    const idempotency = { given: key, id: key, contentId: `${key} ${numbers}` }
+    const caller = { name, via: 'api' } as const
+    const { retry, sharesKeys } = callApi.methods.dialConference!
+    const call = { retry, sharesKeys, caller, idempotency, names: ['ann'] }
+    return (await withReceipt(ports, call, () => this.dial(numbers, key, {}, node))).answer
+  }
+
   /** Dials the numbers, and makes every phone answer immediately. */
   async connect(...numbers: string[]) {
     const dialed = await this.dial(numbers)
@@ -148,7 +160,7 @@ it('a denied prefix wins over an allowed one', async () => {
 
 it('three telephones talk until fewer than two remain', async () => {
   const { mixer } = world
-  await world.connect(a, b, c)
+  const { id } = await world.connect(a, b, c)
   mixer.hangUp(a)
   await world.pass(100_000)
   expect(mixer.connected()).toEqual([b, c])
@@ -166,7 +178,7 @@ it('three telephones talk until fewer than two remain', async () => {
     'ended completed'
   ])
   await world.pass(130_000)
-  expect([...world.memory.stored.values()].map(({ key }) => key)).toEqual(['u/dial-receipt/key'])
+  expect([...world.memory.stored.values()].map(({ key }) => key)).toEqual([`u/dial-receipt/${id}`])
 })
 
 it.each([
@@ -283,7 +295,22 @@ it('an erasure is repeated after a notice that it may have missed, and ends the 
   expect(JSON.stringify([...world.notices])).not.toContain('+49')
 })
 
-it('a retry dials nothing: at once, at another node, and after the end', async () => {
+it('a retry dials nothing: at once, at another node, with a new API key, after the end', async () => {
+  const retry = () => world.call([a, b], 'key', world.entry, 'rotated')
+  const dialed = world.call([a, b])
+  await expect(retry()).rejects.toMatchObject({ code: 'IDEMPOTENCY_KEY_IN_USE' })
+  const first = await dialed
+  expect(await retry()).toEqual(first)
+  await expect(world.call([a, c], 'other')).rejects.toMatchObject({ code: 'LINE_BUSY' })
+  await world.pass(600_000)
+  expect(await retry()).toEqual(first)
+  await expect(world.call([a, c])).rejects.toMatchObject({ code: 'IDEMPOTENCY_KEY_REUSED' })
+  await world.pass(1_000)
+  expect(world.mixer.dialed).toEqual([a, b])
+})
+
+it('a retry without a receipt, as with servers of 5.0.0, dials nothing, also later', async () => {
+  world.table.level = featureLevels.retryIds - 1
   const retry = () => world.dial([a, b], 'key', {}, world.entry)
   const both = Promise.all([world.dial([a, b]), retry()])
   await world.pass(1_000)
@@ -291,7 +318,8 @@ it('a retry dials nothing: at once, at another node, and after the end', async (
   expect(second).toEqual(first)
   await expect(world.dial([a, c], 'other')).rejects.toMatchObject({ code: 'LINE_BUSY' })
   await world.pass(600_000)
-  expect(await retry()).toEqual(first)
+  world.table.level = highestLevel
+  expect(await world.call([a, b])).toEqual(first)
   await expect(world.dial([a, c])).rejects.toMatchObject({ code: 'IDEMPOTENCY_KEY_REUSED' })
   await world.pass(1_000)
   expect(world.mixer.dialed).toEqual([a, b])
@@ -308,10 +336,10 @@ it('a write whose answer is lost still dials once', async () => {
 
 it('a node that crashes before it has dialed leaves a failed call', async () => {
   world.mixer.dialing = never
-  const dialed = await world.dial([a, b])
+  const dialed = await world.call([a, b])
   world.api.isUp = false
   world.mixer.dialing = undefined
-  expect(await world.dial([a, b], 'key', {}, world.entry)).toEqual(dialed)
+  expect(await world.call([a, b], 'key', world.entry)).toEqual(dialed)
   await world.pass(32_000)
   expect([world.mixer.dialed, world.steps.at(-1)]).toEqual([[], 'ended failed'])
 })

@@ -4,6 +4,7 @@ import { Limiter, limiterEnv } from '@ringset/limits'
 import { p2pSession } from '@ringset/protocol'
 import { callLimits } from '@ringset/protocol/features'
 import type { ValueOfCollection } from '@ringset/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import type { ServiceContext } from '@ringset/services/foundation'
 import type { Collection } from '@ringset/services/records'
 import { type CallTarget, callTargetOf } from '../call-access.ts'
@@ -16,17 +17,14 @@ import { signallingLimits } from '../signalling.ts'
 import { DialOutPollers } from './dial-out-pollers.ts'
 import { type DialOut, shortestLimitMs } from './dial-out-rules.ts'
 
-type Receipt = ValueOfCollection<typeof callRecords.receipt>
+type Counted = ValueOfCollection<typeof callRecords.counted>
 
 export interface DialRequest {
   readonly uid: string
   readonly numbers: readonly string[]
   readonly ringMs: number
   readonly limitMs: number
-  /**
-   * The request's ids. `id` is the same in each retry, and `contentId` also depends on the
-   * request's content.
-   */
+  /** Only for servers of 5.0.0: see `DialOuts`. */
   readonly idempotency: { readonly id: string; readonly contentId: string }
 }
 
@@ -36,21 +34,28 @@ interface Dialed {
   readonly limitAtMs: number
 }
 
-const receiptKeptMs = 86_400_000
+const countedMs = 86_400_000
 
-/** Starts phone conferences for the server API: see docs/build/calls.md. */
+/**
+ * Starts phone conferences for the server API: see docs/build/calls.md. The API's receipts keep a
+ * retry from getting here. Each conference leaves a record for a day, which counts towards the
+ * user's quota.
+ *
+ * A server of 5.0.0 knows no receipts. It stores that record under the request's id, and looks for
+ * it there. So the record has that key until the upgrade is finalized, and is still read later.
+ */
 export class DialOuts {
-  readonly #config: ServiceContext['config']
+  readonly #context: ServiceContext
   readonly #store: CallStore
   readonly #pollers: DialOutPollers
-  readonly #receipts: Collection<Receipt>
+  readonly #counted: Collection<Counted>
   readonly #starts: Limiter
 
   constructor(context: ServiceContext, store: CallStore) {
-    this.#config = context.config
+    this.#context = context
     this.#store = store
     this.#pollers = new DialOutPollers(context, store)
-    this.#receipts = context.records.collection(callRecords.receipt)
+    this.#counted = context.records.collection(callRecords.counted)
     this.#starts = new Limiter(
       rateLimits.callStarts,
       limiterEnv(context),
@@ -59,8 +64,7 @@ export class DialOuts {
   }
 
   /**
-   * Starts a phone conference, and resolves when the call is stored. Only the attempt that has
-   * stored it dials, so each number is dialed at most once. Rejects with BAD_REQUEST,
+   * Starts a phone conference, and resolves when the call is stored. Rejects with BAD_REQUEST,
    * CALL_NOT_ALLOWED, LINE_BUSY, MEDIA_FAILED, RATE_LIMITED, IDEMPOTENCY_KEY_REUSED, and any error
    * with which the user's messages would be refused.
    */
@@ -68,8 +72,9 @@ export class DialOuts {
     const { uid, numbers, idempotency } = request
     checkNumbers(numbers)
     const place = callTargetOf(p2pSession(uid, uid))
+    const ofFormerRelease = await this.#counted.get(uid, idempotency.id)
     const { id, limitAtMs, contentId } =
-      (await this.#receipts.get(uid, idempotency.id))?.value ?? (await this.#begin(place, request))
+      ofFormerRelease?.value ?? (await this.#begin(place, request))
     if (contentId !== idempotency.contentId) throw new RingsetError('IDEMPOTENCY_KEY_REUSED')
     return { id, place: place.id, limitAtMs }
   }
@@ -79,25 +84,26 @@ export class DialOuts {
     this.#pollers.close()
   }
 
-  async #begin(place: CallTarget, request: DialRequest): Promise<Receipt> {
+  async #begin(place: CallTarget, request: DialRequest): Promise<Counted> {
     const { uid, numbers, idempotency } = request
     await this.#store.access.checkStart(uid, place, numbers)
     this.#starts.of(uid).take()
-    const trunk = trunkOf(this.#config)
+    const trunk = trunkOf(this.#context.config)
     const call = await this.#newCall(place, request)
     const { contentId } = idempotency
     const own = { id: call.id, limitAtMs: call.dialOut.limitAtMs, contentId }
-    const receipt = await this.#write(place, call, idempotency.id, own).catch(async error => {
-      // Look for the receipt: a concurrent retry may have won, or the write may have succeeded and
-      // its response been lost.
-      const stored = await this.#receipts.get(uid, idempotency.id).catch(() => {})
+    const isFinalized = hasLevel(this.#context.table().table, featureLevels.retryIds)
+    const key = isFinalized ? call.id : idempotency.id
+    const counted = await this.#write(place, call, key, own).catch(async error => {
+      // The write may have succeeded although its response was lost.
+      const stored = await this.#counted.get(uid, key).catch(() => {})
       if (stored) return stored.value
       if (error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
       const text = `a user can start at most ${callLimits.dialOutsPerDay} conferences in 24 hours`
       throw new RingsetError('CALL_NOT_ALLOWED', text)
     })
-    if (receipt.id === call.id) this.#pollers.dial(call, trunk)
-    return receipt
+    if (counted.id === call.id) this.#pollers.dial(call, trunk)
+    return counted
   }
 
   async #newCall(place: CallTarget, request: DialRequest): Promise<DialOut> {
@@ -136,14 +142,14 @@ export class DialOuts {
     }
   }
 
-  /** Stores the call and its receipt in one write, which fails if the receipt exists. */
-  async #write(place: CallTarget, call: DialOut, key: string, receipt: Receipt): Promise<Receipt> {
-    const dueAtMs = call.startedAtMs + receiptKeptMs
-    const change = this.#receipts.putting(key, receipt, { version: 0, dueAtMs })
+  /** Stores and counts the call in one write, which fails if `key` exists. */
+  async #write(place: CallTarget, call: DialOut, key: string, counted: Counted): Promise<Counted> {
+    const dueAtMs = call.startedAtMs + countedMs
+    const change = this.#counted.putting(key, counted, { version: 0, dueAtMs })
     // Retry, because the first attempts may only end the previous call and announce that it ended.
     for (let attempt = 0; attempt < 3; attempt++) {
       const { id } = await this.#store.apply(place, { type: 'dial-out', call }, change)
-      if (id === call.id) return receipt
+      if (id === call.id) return counted
     }
     throw new RingsetError('OVERLOADED', 'the previous call is still ending')
   }

@@ -7,6 +7,10 @@
  * Each method declares where its calls are remembered (`Retry`). What becomes an entry of a
  * conversation is deduplicated in that same entry, by the routers. Every other change leaves a
  * receipt (api/receipts.ts).
+ *
+ * Two kinds of request need neither, because their own effect shows that they have run. A piece of
+ * a stream has an index, which the stream has passed. A join by team link has created an account;
+ * its `attempt` is a credential, with which a caller without a token gets the personal link again.
  */
 
 import { createHash } from 'node:crypto'
