@@ -82,7 +82,9 @@ export const featureLevels = {
   /** Tenants need no slots of their own, and each set has a copy of their rules. */
   sharedTenants: 12,
   /** Groups have labels, and one change can cover labels, settings and members. */
-  groupLabels: 12
+  groupLabels: 12,
+  /** An import marks the conversations to which it may upload without the usual check. */
+  importTargets: 12
 } as const
 
 /**

@@ -160,7 +160,13 @@ describe('a back end', () => {
       const codes = answers.map(answer => answer.code)
       expect.soft(codes, JSON.stringify(place)).toEqual([code, code])
     }
-    const imported = { from: 'stranger', group: 'archived', ...file }
+    const live = { from: 'bob', group: 'archived', ...file }
+    expect((await node.post('api', key, 'create-upload', live)).code).toBe('GROUP_ARCHIVED')
+    await expect(api().createUpload(live)).rejects.toMatchObject({ code: 'GROUP_ARCHIVED' })
+    const origin = { source: 'irc', id: 'c1', name: 'ops', members: ['ann'] }
+    const { session } = await api().importConversation(origin)
+    const imported = { from: 'stranger', session, ...file }
+    expect((await node.post('api', writer, 'create-upload', imported)).code).not.toBe('ok')
     expect((await node.post('api', key, 'create-upload', imported)).code).toBe('ok')
     await api().createUpload(imported)
   })

@@ -88,6 +88,7 @@ class Preparation {
       if (!stored.isComplete)
         await conversations.put(this.#origin, '', { ...stored, isComplete: true })
     }
+    if (!dryRun) await this.#partOf(stored).allowUploads()
     return {
       session: stored.session,
       position,

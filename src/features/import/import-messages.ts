@@ -104,6 +104,7 @@ export async function importMessages(
   const batch = new Batch(context, current, mayRemove)
   while (await compareAndSet(() => batch.step(messages)));
   if (request.last) await finishPart(context, key, stored)
+  else await current.allowUploads()
   const unsent = await lossesOfEarlier(context, [...earlier, current], replayed, request.skipped)
   return { losses: [...batch.losses, ...unsent] }
 }

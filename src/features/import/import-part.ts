@@ -9,6 +9,8 @@ import {
   plainHeader,
   recordLimits
 } from '@ringset/protocol/packets'
+import { fileRecords } from '@ringset/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import type { ServiceContext } from '@ringset/services/foundation'
 import { compareAndSet, conflict } from '@ringset/services/records'
 import pMap from 'p-map'
@@ -16,6 +18,7 @@ import { requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'
 
 const pageMessages = 500
+const uploadsAllowedMs = 86_400_000
 
 /**
  * A session that receives history. A source conversation gets an additional part when its last part
@@ -46,6 +49,14 @@ export class ImportPart {
     const stored = await this.#progresses.get(this.owner, this.key)
     const value = stored?.value ?? { position: 0, msgid: 0, isRead: true, isOpen: true, atMs: 0 }
     return { ...value, version: stored?.version ?? 0 }
+  }
+
+  /** Lets importers upload files for a day, although the session may refuse live messages. */
+  async allowUploads(): Promise<void> {
+    const { records, table } = this.#context
+    if (!hasLevel(table().table, featureLevels.importTargets)) return
+    const dueAtMs = records.wallMs() + uploadsAllowedMs
+    await records.collection(fileRecords.importTarget).put(this.owner, this.session, 0, { dueAtMs })
   }
 
   indexKey(position: number): string {

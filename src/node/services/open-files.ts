@@ -1,7 +1,9 @@
 import { RingsetError } from '@ringset/base'
 import { pagesAfter } from '@ringset/base/async'
 import { entriesOf } from '@ringset/control/config'
+import { parseSession } from '@ringset/protocol'
 import { decodeValue, fileRecords, keyIn } from '@ringset/protocol/records'
+import { featureLevels, hasLevel } from '@ringset/routing-table'
 import type { ApiFiles } from '@ringset/services/api'
 import { type FileRef, Files } from '@ringset/services/files'
 import type { ServiceContext } from '@ringset/services/foundation'
@@ -42,7 +44,7 @@ function entryHostOf({ config, node }: NodeParts): string | undefined {
 export function apiFiles(
   parts: NodeParts,
   routes: RouteHandler,
-  { asBackend, asUser }: ServiceContext
+  { asBackend, asUser, records, table }: ServiceContext
 ): ApiFiles {
   const { config, node } = parts
   const files = openFiles(parts, routes)
@@ -50,6 +52,11 @@ export function apiFiles(
     const [entry] = [node, ...config.nodes].flatMap(one => entriesOf(config, one))
     const base = (config.entry.publicUrl ?? entry?.url ?? '').replace(/\/+$/, '')
     return url.startsWith('/') ? base + url : url
+  }
+  const isImportTarget = async (session: string): Promise<boolean> => {
+    if (!hasLevel(table().table, featureLevels.importTargets)) return true
+    const targets = records.collection(fileRecords.importTarget)
+    return (await targets.get(parseSession(session).routingKey, session)) !== undefined
   }
   return {
     async address(reader, session, id) {
@@ -59,9 +66,10 @@ export function apiFiles(
     async beginUpload(uid, file, caller) {
       const bot = caller.bot ? asUser(uid) : undefined
       const keyHash = caller.key?.hash
-      if (bot) await bot.checkUpload(file.session)
       // An import also writes to archived groups, and in the name of former members.
-      else if (!caller.hasScope('import')) await asBackend().checkSender(uid, file.session)
+      const isImport = caller.hasScope('import') && (await isImportTarget(file.session))
+      if (bot) await bot.checkUpload(file.session)
+      else if (!isImport) await asBackend().checkSender(uid, file.session)
       const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
       const query = new URLSearchParams({
         session: file.session,

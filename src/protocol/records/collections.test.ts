@@ -57,6 +57,7 @@ it('the stored keys of the collections do not change', () => {
     s/file-sweep/
     u/own-file/
     u/file-usage/
+    s/import-target/
     s/file-store/
     u/push-devices/
     u/push-subscription/

@@ -114,6 +114,15 @@ export const fileRecords = {
     erasure: 'owner',
     export: 'derived'
   }),
+  /** Keyed by session: an import is writing to it, so its uploads are not checked. It expires. */
+  importTarget: collection({
+    name: 'import-target',
+    schema: z.literal(0),
+    holds: 'numbers',
+    grantsAccess: false,
+    erasure: 'service',
+    export: 'operational'
+  }),
   /** The last ownership term of each store that the cluster has owned. */
   store: collection({
     name: 'file-store',
