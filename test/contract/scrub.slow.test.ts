@@ -2,7 +2,8 @@ import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { type Metrics, noMetrics, type RingsetError } from '@ringset/base'
 import type { Database } from '@ringset/raft/storage'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, vi } from 'vitest'
+import { TableWalk } from '../../src/raft/storage/reads/table-walk.ts'
 import { eventually } from '../support/eventually.ts'
 import { hangTimeoutMs } from '../support/hang-timeout.ts'
 import { sample } from '../support/sample.ts'
@@ -190,6 +191,8 @@ describe('the scrub', () => {
       const next = Number.parseInt(basename(oldest), 10) + 1
       writeFileSync(statePath, JSON.stringify({ ...state, next }))
       flipBit(oldest, 100)
+      // The sweeps at startup would find it before the scrub.
+      using _ = vi.spyOn(TableWalk.prototype, 'verify').mockResolvedValue()
       const seen: string[] = []
       const gauge = (name: string, value: number): void => {
         if (name === 'storage_scrub_finished_ms' && value > state.finishedAtMs) seen.push('passed')

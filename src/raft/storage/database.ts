@@ -235,7 +235,11 @@ class LevelDatabase implements Database {
     const meta = new MetaFile(metaPath, recovered.meta, recovered.metaVersion, error =>
       this.#stop(storageError(error))
     )
-    const sweeper = new Sweeper(level, error => this.#stop(storageError(error)))
+    const sweeper = new Sweeper(
+      level,
+      error => this.#stop(storageError(error)),
+      (range, keys) => reads.walk(range).verify(keys)
+    )
     const writer = new DiskWriter(
       {
         level,

@@ -108,7 +108,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     }
     this.#stateChecksum = new RaftGroupChecksum(state.name)
     this.#reads = new RangeReads(
-      parts.level,
+      parts,
       (error, where) => this.#passesOver(error, where),
       error => void this.#unreadable(error)
     )
@@ -245,10 +245,12 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     assert(term !== undefined && membership !== undefined, 'the state of a snapshot is known')
     const stored = readRecord<Progress>(this.#parts.level, keys.progress).value
     assert(stored?.applied === applied, 'the rows of a snapshot are stored', { applied })
+    const range = keys.rowRange(generation, generation + 1)
     const source = new LevelSnapshotSource({
       level: this.#parts.level,
       meta: { index: applied, term, membership },
-      range: keys.rowRange(generation, generation + 1),
+      range,
+      walk: this.#parts.reads.walk(range),
       prefixBytes: keys.rowPrefix(generation).length,
       emptiesDamaged: this.#isOnlyCopy,
       unreadable: error => void this.#unreadable(error),

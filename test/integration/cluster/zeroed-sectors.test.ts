@@ -13,10 +13,7 @@ const sectorBytes = 4_096
 
 it('a leader whose tables get zeroed sectors repairs itself in its process', async () => {
   const config = await wholeClusterConfig(['s1'])
-  // With few slots, the first leader finishes its scan for banned users. Otherwise the next one
-  // would resume it with LevelDB's iterators, and not with the point reads that are tested here.
   const cluster = await TestCluster.start({
-    cluster: { name: 'sectors', slotCount: 16 },
     sets: config.sets,
     nodes: threeNodes(config)
   })

@@ -1,11 +1,18 @@
 import { closeSync, openSync, readSync } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
 import { type Metrics, RingsetError } from '@ringset/base'
 import { getOrInsert } from '@ringset/base/collections'
 import type { HeldFiles } from '../held-files.ts'
-import { superKey } from '../keys.ts'
+import { type KeyRange, superKey } from '../keys.ts'
 import type { Level } from '../level.ts'
 import { ManifestReader } from '../recovery/level-manifest.ts'
-import { type Extent, runRead, runReadSync, type TableRead } from '../recovery/level-table.ts'
+import {
+  type Extent,
+  readFrame,
+  runRead,
+  runReadSync,
+  type TableRead
+} from '../recovery/level-table.ts'
 import type { ManifestEdit, PlacedTable } from '../recovery/manifest-edit.ts'
 import { FileThread } from './file-thread.ts'
 import { IndexCache } from './index-cache.ts'
@@ -14,12 +21,14 @@ import { TableLevels } from './table-levels.ts'
 import {
   hashOf,
   readDataBlock,
+  readDataBlocks,
   readIndex,
   readVersion,
   type TableIndex,
   type Version,
   versionIn
 } from './table-search.ts'
+import { TableWalk, type WalkedTables } from './table-walk.ts'
 
 export interface PointReadsOptions {
   readonly level: Level
@@ -39,8 +48,21 @@ export interface PointReadsOptions {
   readonly readsDamagedBlocks: boolean
 }
 
+/**
+ * How long a table's index on disk counts as verified. LevelDB parses it at each seek, but it is
+ * too large to verify for each short range.
+ */
+const indexVerifiedMs = 1_000
+/**
+ * Walks read on the event loop, because a message to the file thread costs more than a short range
+ * read. After a read that took `slowMs`, they use the thread for `avoidMs`.
+ */
+const walkReads = { slowMs: 2, avoidMs: 200, bytesPerTurn: 512 * 1024 }
+
 /** The buffer for reads on the event loop. Most blocks are slightly over 4 KiB. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024)
+const scratchFor = (sizeBytes: number): Buffer =>
+  sizeBytes > scratch.length ? Buffer.allocUnsafe(sizeBytes) : scratch
 
 /**
  * Reads single keys from the tables of LevelDB, without LevelDB (ADR 3). LevelDB's own `Get`
@@ -64,6 +86,19 @@ export class PointReads {
   #last: { table: PlacedTable; offset: number; content?: Buffer } | undefined
   readonly #indexes: IndexCache
   readonly #loading = new Map<PlacedTable, Promise<TableIndex>>()
+  readonly #indexVerifiedAtMs = new WeakMap<PlacedTable, number>()
+  #walksUseThreadUntilMs = 0
+  #walkedBytes = 0
+  readonly #walked: WalkedTables = {
+    runs: range => (this.#isInUse ? this.#levels.runs(range) : []),
+    index: table => this.#verifiedIndex(table),
+    blocks: (table, extents) => this.#readForWalk(table, readDataBlocks(table, extents)),
+    isRecent: hash => this.#recent.mayHave(hash),
+    failed: async error => {
+      this.#failed(error)
+      await this.#updating
+    }
+  }
   /** LevelDB's newest sequence number when it was opened. Undefined until the manifest is read. */
   #openedAt: number | undefined
   #updating: Promise<void> = Promise.resolve()
@@ -185,6 +220,37 @@ export class PointReads {
     return values
   }
 
+  /** Returns a walk that verifies the blocks of a range for one of LevelDB's iterators. */
+  walk(range: KeyRange): TableWalk {
+    return new TableWalk(this.#walked, range)
+  }
+
+  async #verifiedIndex(table: PlacedTable): Promise<TableIndex> {
+    let index = this.#indexes.get(table)
+    const verifiedAtMs = this.#indexVerifiedAtMs.get(table) ?? Number.NEGATIVE_INFINITY
+    if (index !== undefined && performance.now() - verifiedAtMs < indexVerifiedMs) return index
+    if (index !== undefined) await this.#readForWalk(table, readFrame(table))
+    index ??= this.#keep(table, await this.#readForWalk(table, readIndex(table)))
+    this.#indexVerifiedAtMs.set(table, performance.now())
+    return index
+  }
+
+  async #readForWalk<T>(table: PlacedTable, read: TableRead<T>): Promise<T> {
+    if (this.#walkedBytes > walkReads.bytesPerTurn) {
+      this.#walkedBytes = 0
+      await setImmediate()
+    }
+    const startMs = performance.now()
+    if (startMs < this.#walksUseThreadUntilMs) return this.#read(table, read)
+    const result = this.#readSync(table, read, sizeBytes => {
+      this.#walkedBytes += sizeBytes
+      return Buffer.allocUnsafe(sizeBytes)
+    })
+    const endMs = performance.now()
+    if (endMs - startMs > walkReads.slowMs) this.#walksUseThreadUntilMs = endMs + walkReads.avoidMs
+    return result
+  }
+
   get #isInUse(): boolean {
     return this.#openedAt !== undefined && this.#options.level.status === 'open'
   }
@@ -253,12 +319,12 @@ export class PointReads {
     return runRead(read, extent => this.#thread.read(path, extent))
   }
 
-  #readSync<T>({ path }: PlacedTable, read: TableRead<T>): T {
+  #readSync<T>({ path }: PlacedTable, read: TableRead<T>, bufferFor = scratchFor): T {
     const held = this.#options.heldFiles.descriptorOf(path)
     const descriptor = held ?? openSync(path, 'r')
     try {
       return runReadSync(read, ({ offset, sizeBytes }) => {
-        const bytes = sizeBytes > scratch.length ? Buffer.allocUnsafe(sizeBytes) : scratch
+        const bytes = bufferFor(sizeBytes)
         return bytes.subarray(0, readSync(descriptor, bytes, 0, sizeBytes, offset))
       })
     } finally {

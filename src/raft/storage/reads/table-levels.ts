@@ -1,4 +1,5 @@
 import { firstWhere } from '@ringset/base/collections'
+import type { KeyRange } from '../keys.ts'
 import type { ManifestEdit, PlacedTable } from '../recovery/manifest-edit.ts'
 import { compareTo } from './table-search.ts'
 
@@ -51,6 +52,18 @@ export class TableLevels {
       }
     }
     return found
+  }
+
+  /**
+   * The sorted runs that an iterator over a range merges: each table of level 0, and the tables of
+   * each other level from the start of the range to a little beyond its end.
+   */
+  runs({ gte, lt }: KeyRange): PlacedTable[][] {
+    return this.#levels.flatMap((tables, level) =>
+      level === 0
+        ? tables.map(table => [table])
+        : [tables.slice(firstFrom(tables, gte), firstFrom(tables, lt) + 2)]
+    )
   }
 }
 

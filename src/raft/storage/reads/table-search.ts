@@ -4,6 +4,7 @@ import {
   compressedBlock,
   type Extent,
   readBlock,
+  readBlocks,
   readFrame,
   readHandle,
   type TableRead,
@@ -34,10 +35,10 @@ const hashFactor = 0xc6a4a793
 const probesMax = 30
 
 /** The key hash used by LevelDB's Bloom filters, as a signed 32-bit integer. */
-export function hashOf(key: Buffer): number {
-  let hash = hashSeed ^ Math.imul(key.length, hashFactor)
-  for (let at = 0; at < key.length; at += 4) {
-    const end = Math.min(at + 4, key.length)
+export function hashOf(key: Buffer, length = key.length): number {
+  let hash = hashSeed ^ Math.imul(length, hashFactor)
+  for (let at = 0; at < length; at += 4) {
+    const end = Math.min(at + 4, length)
     let word = 0
     for (let i = end - 1; i >= at; i--) word = (word << 8) | key[i]!
     hash = Math.imul(hash + word, hashFactor)
@@ -120,6 +121,26 @@ export class TableIndex {
    * @param key the key to find, which must be within the table's key range.
    */
   blockOf(key: Buffer, hash: number): Extent | undefined {
+    const block = this.blockAt(key)
+    return this.#mayHave(this.#blockStarts[block]!, hash) ? this.#extentOf(block) : undefined
+  }
+
+  get blockCount(): number {
+    return this.#blockStarts.length - 1
+  }
+
+  /** The extents of the blocks from number `first` on, until they have `sizeBytes`. */
+  extentsFrom(first: number, sizeBytes: number): Extent[] {
+    const extents: Extent[] = []
+    const end = this.#blockStarts[first]! + sizeBytes
+    for (let block = first; block < this.blockCount && this.#blockStarts[block]! < end; block++) {
+      extents.push(this.#extentOf(block))
+    }
+    return extents
+  }
+
+  /** The number of the block in which a search for a key of the table's key range begins. */
+  blockAt(key: Buffer): number {
     const starts = this.#keyStarts
     // The last block covers all keys after the previous block. Its index key may be truncated.
     let low = 0
@@ -136,9 +157,12 @@ export class TableIndex {
       if (order < 0) low = middle + 1
       else high = middle
     }
-    const offset = this.#blockStarts[low]!
-    if (!this.#mayHave(offset, hash)) return undefined
-    return { offset, sizeBytes: this.#blockStarts[low + 1]! - offset }
+    return low
+  }
+
+  #extentOf(block: number): Extent {
+    const offset = this.#blockStarts[block]!
+    return { offset, sizeBytes: this.#blockStarts[block + 1]! - offset }
   }
 
   #mayHave(blockOffset: number, hash: number): boolean {
@@ -189,6 +213,17 @@ export function* readDataBlock(table: LiveTable, extent: Extent): TableRead<Buff
   const block = yield* readBlock(table, extent)
   if (block === compressedBlock) throw unsupported(table)
   return block
+}
+
+/** Like `readDataBlock`, for consecutive blocks. See `readBlocks`. */
+export function* readDataBlocks(
+  table: LiveTable,
+  extents: readonly Extent[]
+): TableRead<Iterator<Buffer>> {
+  return (yield* readBlocks(table, extents)).map(block => {
+    if (block === compressedBlock) throw unsupported(table)
+    return block
+  })
 }
 
 /** Like `readVersion`, in a block that has been read. */

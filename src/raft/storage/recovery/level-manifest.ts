@@ -8,6 +8,7 @@ import {
   fieldsOf,
   type LiveTable,
   type ManifestEdit,
+  type PlacedTable,
   tags
 } from './manifest-edit.ts'
 
@@ -100,10 +101,35 @@ export class FoldedManifest {
     return { tables: new Map(tables.map(table => [table.number, table])), logs: await this.logs() }
   }
 
+  /**
+   * The tables that LevelDB's next compaction of each level would read: the first table after the
+   * level's compaction pointer, what it overlaps in the next level, and what those overlap in its
+   * own (`VersionSet::PickCompaction`). Level 0 overlaps all of level 1.
+   */
+  nextCompacted(): PlacedTable[] {
+    const tables = this.edit().added.sort((a, b) => a.smallest.compare(b.smallest))
+    const levels = Map.groupBy(tables, ({ level }) => level)
+    const pointers = fieldsOf(this.#settingsRecord()).filter(({ pointer }) => pointer !== undefined)
+    const overlapping = (level: number, others: PlacedTable[]): PlacedTable[] =>
+      (levels.get(level) ?? []).filter(({ smallest, largest }) =>
+        others.some(it => smallest.compare(it.largest) <= 0 && largest.compare(it.smallest) >= 0)
+      )
+    const inputs = [...levels].flatMap(([level, own]) => {
+      const pointer = pointers.find(it => it.level === level)?.pointer ?? Buffer.alloc(0)
+      const first = own.find(({ largest }) => largest.compare(pointer) > 0) ?? own[0]!
+      const below = overlapping(level + 1, [first])
+      return [...(level <= 1 ? own : overlapping(level, [first, ...below])), ...below]
+    })
+    return [...new Set(inputs)]
+  }
+
+  #settingsRecord(): Buffer {
+    return Buffer.from([...this.#settings.values()].join(''), 'latin1')
+  }
+
   /** The live write-ahead logs, oldest first. */
   async logs(): Promise<string[]> {
-    const settings = Buffer.from([...this.#settings.values()].join(''), 'latin1')
-    const { logNumber = 0 } = decodeEdit(settings, this.directory)
+    const { logNumber = 0 } = decodeEdit(this.#settingsRecord(), this.directory)
     const numberOf = (name: string): number => Number.parseInt(name, 10)
     return (await readdir(this.directory))
       .filter(name => name.endsWith('.log') && numberOf(name) >= logNumber)

@@ -118,6 +118,22 @@ export function* readBlock(table: LiveTable, extent: Extent): TableRead<Buffer> 
   return contentOf(yield* readExtent(table, extent), table, extent.offset)
 }
 
+/** Like `readBlock`, for consecutive blocks. They are read at once, and verified on demand. */
+export function* readBlocks(
+  table: LiveTable,
+  extents: readonly Extent[]
+): TableRead<IteratorObject<Buffer>> {
+  const from = extents[0]!.offset
+  const last = extents.at(-1)!
+  const sizeBytes = last.offset + last.sizeBytes - from
+  const bytes = yield* readExtent(table, { offset: from, sizeBytes })
+  return extents
+    .values()
+    .map(({ offset, sizeBytes }) =>
+      contentOf(bytes.subarray(offset - from, offset - from + sizeBytes), table, offset)
+    )
+}
+
 /** Reads a block handle, which consists of the block's offset and content size. */
 export function readHandle(reader: ByteReader): Extent {
   return { offset: reader.varint(), sizeBytes: reader.varint() + trailerBytes }

@@ -51,6 +51,8 @@ export interface Field {
   /** The offsets of the whole field in the record. */
   start: number
   end: number
+  /** Set in a compaction pointer: the key after which the level's next compaction begins. */
+  pointer?: Buffer
   /** Set in a field that adds a table. */
   added: Pick<PlacedTable, 'sizeBytes' | 'smallest' | 'largest'> | undefined
 }
@@ -75,9 +77,11 @@ export function fieldsOf(record: Buffer): Field[] {
         field.number = reader.varint()
         break
       case tags.comparator:
-      case tags.compactPointer:
-        if (tag === tags.compactPointer) field.level = reader.varint()
         reader.skip(reader.varint())
+        break
+      case tags.compactPointer:
+        field.level = reader.varint()
+        field.pointer = key()
         break
       case tags.deletedFile:
       case tags.newFile:

@@ -6,6 +6,7 @@ import { readMetaFile } from '../meta-file.ts'
 import { checkDurableEnd } from './durable-end.ts'
 import type { FoldedManifest, LiveFiles } from './level-manifest.ts'
 import { checkTable, checkTableFrame } from './level-table.ts'
+import type { PlacedTable } from './manifest-edit.ts'
 
 /** Location of a database, and which of its groups have other replicas. */
 export interface LevelPlace {
@@ -108,7 +109,8 @@ export async function mustBeOpenable(
     if (manifest === undefined) return
     const live = await manifest.liveFiles()
     // A sole replica starts anyway, because its intact rows may be the last copy.
-    await checkTables(live, soleGroups.size === 0 ? await crashesOf(directory) : 0)
+    const crashes = soleGroups.size === 0 ? await crashesOf(directory) : 0
+    await checkTables(live, crashes > 0 ? manifest.nextCompacted() : [], crashes)
     if (soleGroups.size > 0) await checkDurableEnd(live, watermark)
   } else if (names.some(name => name.endsWith('.ldb') || name.endsWith('.log'))) {
     throw new RingsetError('DATA_DAMAGED', "the database's CURRENT file is missing")
@@ -116,13 +118,18 @@ export async function mustBeOpenable(
 }
 
 /**
- * After a crash, the data blocks are checked too. LevelDB may have aborted because a compaction or
- * an iterator parsed a damaged block, and would abort again after every start. The time budget
- * doubles with each crash of a series, so that the block is found in a database of any size.
+ * After a crash, the data blocks are checked too. LevelDB may have aborted because a compaction
+ * parsed a damaged block, and would abort again after every start. So the `suspects` come first.
+ * In case the block is elsewhere, the time budget doubles with each crash of a series.
  */
-async function checkTables({ tables }: LiveFiles, crashes: number): Promise<void> {
+async function checkTables(
+  { tables }: LiveFiles,
+  suspects: readonly PlacedTable[],
+  crashes: number
+): Promise<void> {
   const untilMs = performance.now() + tableCheckMs * 2 ** Math.max(crashes - 1, 0)
-  const waiting = [...tables.values()]
+  const paths = new Set(suspects.map(({ path }) => path))
+  const waiting = [...tables.values().filter(({ path }) => !paths.has(path)), ...suspects]
   const check = async (): Promise<void> => {
     while (performance.now() < untilMs) {
       const table = waiting.pop()

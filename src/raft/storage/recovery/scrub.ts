@@ -78,6 +78,9 @@ export class Scrub {
   readonly #options: ScrubOptions
   #state: ScrubState
   #damage: RingsetError | undefined
+  #isLoaded = false
+  /** Damage that was reported before the state was loaded. */
+  #reported: RingsetError | undefined
   #manifest: FoldedManifest | undefined
   #running: Promise<void> | undefined
   #stopped = false
@@ -103,7 +106,8 @@ export class Scrub {
 
   /** Reports damage that a read found before the scrub reached it. */
   report(damage: RingsetError): void {
-    if (this.#damage === undefined && !this.#options.healing()) this.#found(damage)
+    if (!this.#isLoaded) this.#reported ??= damage
+    else if (this.#damage === undefined && !this.#options.healing()) this.#found(damage)
   }
 
   async stop(): Promise<void> {
@@ -114,6 +118,8 @@ export class Scrub {
 
   async #run(): Promise<void> {
     await this.#load()
+    this.#isLoaded = true
+    if (this.#reported !== undefined) this.report(this.#reported)
     while (!this.#stopped && this.#damage === undefined) {
       if (this.#options.healing()) {
         await this.#pause(retryMs)

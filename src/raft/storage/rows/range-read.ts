@@ -1,5 +1,6 @@
 import type { RowPage, RowRange } from '../../replica/store.ts'
 import type { Level } from '../level.ts'
+import type { PointReads } from '../reads/point-reads.ts'
 import { rowDamaged, unseal } from '../seal.ts'
 import { isDamage } from '../storage-errors.ts'
 
@@ -11,6 +12,7 @@ export type Unreadable = { readonly key: string } | { readonly after: string }
 
 interface RangeReadParts {
   readonly level: Level
+  readonly reads: Pick<PointReads, 'walk'>
   /** Prefix of the rows' database keys. */
   readonly prefix: Buffer
   /** Whether to continue without the unreadable data. */
@@ -21,7 +23,7 @@ interface RangeReadParts {
 
 /** A store's in-flight range reads. */
 export class RangeReads {
-  readonly #level: Level
+  readonly #database: Pick<RangeReadParts, 'level' | 'reads'>
   readonly #passesOver: RangeReadParts['passesOver']
   readonly #unreadable: (error: Error) => void
   readonly #reading = new Set<Promise<void>>()
@@ -29,11 +31,11 @@ export class RangeReads {
 
   /** @param unreadable called when rows cannot be read back. It stops the process. */
   constructor(
-    level: Level,
+    { level, reads }: Pick<RangeReadParts, 'level' | 'reads'>,
     passesOver: RangeReadParts['passesOver'],
     unreadable: (error: Error) => void
   ) {
-    this.#level = level
+    this.#database = { level, reads }
     this.#passesOver = passesOver
     this.#unreadable = unreadable
   }
@@ -45,7 +47,7 @@ export class RangeReads {
     done: (page: RowPage) => void,
     emptiesDamaged: boolean
   ): void {
-    const parts = { level: this.#level, passesOver: this.#passesOver, prefix, emptiesDamaged }
+    const parts = { ...this.#database, passesOver: this.#passesOver, prefix, emptiesDamaged }
     const reading = readLevelRange(parts, range).then(
       page => {
         if (!this.#closed) done(page)
@@ -96,16 +98,19 @@ async function readLevelRange(parts: RangeReadParts, range: RowRange): Promise<R
  * caller accepts the gap, the rest is read row by row.
  */
 async function* slicesOf(
-  { level, prefix, passesOver }: RangeReadParts,
+  { level, reads, prefix, passesOver }: RangeReadParts,
   { after, before, maxBytes }: RowRange
 ): AsyncGenerator<[Buffer, Buffer][]> {
   const lt = Buffer.concat([prefix, Buffer.from(before, 'utf8')])
   let gt: Buffer = Buffer.concat([prefix, Buffer.from(after, 'utf8')])
+  const walk = reads.walk({ gte: gt, lt })
   for (let size = sliceRows; ; size = 1) {
     const iterator = level.iterator({ gt, lt, fillCache: false, highWaterMarkBytes: maxBytes })
     try {
       for (;;) {
+        if (size > 1) await walk.verify(size, maxBytes)
         const slice = await iterator.nextv(size)
+        walk.returned(slice)
         if (slice.length === 0) return
         yield slice
         gt = slice.at(-1)![0]

@@ -10,7 +10,11 @@ import { Sweeper } from './sweeper.ts'
 it('frees the space of deleted rows although nothing more is written', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-reclaim-'))
   const level = createLevel(directory)
-  const sweeper = new Sweeper(level, error => expect.unreachable(error.message))
+  const sweeper = new Sweeper(
+    level,
+    error => expect.unreachable(error.message),
+    async () => {}
+  )
   onTestFinished(async () => {
     await sweeper.stop()
     await level.close()

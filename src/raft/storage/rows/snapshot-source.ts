@@ -2,6 +2,7 @@ import type { SnapshotSource } from '../../replica/store.ts'
 import type { SnapshotMeta } from '../../types.ts'
 import type { KeyRange } from '../keys.ts'
 import type { Level, LevelIterator } from '../level.ts'
+import type { TableWalk } from '../reads/table-walk.ts'
 import { rowDamaged, unseal } from '../seal.ts'
 import { ChunkWriter } from './snapshot-chunk.ts'
 
@@ -13,6 +14,7 @@ export interface LevelSnapshotParts {
   readonly level: Level
   readonly meta: SnapshotMeta
   readonly range: KeyRange
+  readonly walk: TableWalk
   readonly prefixBytes: number
   /** Whether a row that fails its checksum is returned empty, which no format can decode. */
   readonly emptiesDamaged: boolean
@@ -85,7 +87,10 @@ export class LevelSnapshotSource implements SnapshotSource {
 
   /** Reads the next rows; false when there are none. */
   async #slice(): Promise<boolean> {
+    const { walk } = this.#parts
+    await walk.verify(sliceRows, sliceBytes)
     const stored = await this.#iterator.nextv(sliceRows)
+    walk.returned(stored)
     this.#rows = stored.map(([rowKey, sealed]) => {
       const key = rowKey.subarray(this.#parts.prefixBytes)
       const value = unseal(rowKey, sealed)

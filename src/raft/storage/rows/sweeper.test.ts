@@ -57,7 +57,7 @@ function sweep(
   add: 'add' | 'addRows' = 'add'
 ): Promise<Error | undefined> {
   return new Promise(resolve => {
-    const sweeper = new Sweeper(level as unknown as Level, resolve)
+    const sweeper = new Sweeper(level as unknown as Level, resolve, async () => {})
     sweeper[add]({ gte: keyOf(from), lt: keyOf(to) })
     setImmediate(async () => {
       await sweeper.stop()

@@ -1,5 +1,6 @@
 import type { KeyRange } from '../keys.ts'
 import type { Level } from '../level.ts'
+import { mustBeDamage } from '../storage-errors.ts'
 
 const noKey = Buffer.of(0)
 const sliceKeys = 10_000
@@ -14,21 +15,30 @@ const reclaimMinBytes = 8 * 1024 * 1024
 /** The space that deleted log records may occupy before they are compacted. */
 const deletedLogBytes = 32 * 1024 * 1024
 
+/** Verifies the blocks that hold the first keys of a range. Throws DATA_DAMAGED. */
+type VerifyKeys = (range: KeyRange, keys: number) => Promise<void>
+
 /**
  * Deletes key ranges that are no longer in use, slice by slice, off the main thread and without
  * sync. After a crash the next start finds the rest and schedules it again.
+ *
+ * A damaged block ends the sweep of its range, and all later compactions, but not the process: the
+ * database is about to be replaced, and until then the rest of it can be served.
  */
 export class Sweeper {
   readonly #level: Level
   readonly #fail: (error: Error) => void
+  readonly #verify: VerifyKeys
+  #damage: Error | undefined
   readonly #tasks: (() => Promise<void>)[] = []
   /** The bytes deleted from each range since its last compaction, by the range's first key. */
   readonly #deleted = new Map<string, { sizeBytes: number; checkAtBytes: number }>()
   #running: Promise<void> | undefined
   #stopped = false
 
-  constructor(level: Level, fail: (error: Error) => void) {
+  constructor(level: Level, fail: (error: Error) => void, verify: VerifyKeys) {
     this.#level = level
+    this.#verify = verify
     this.#fail = fail
   }
 
@@ -44,7 +54,7 @@ export class Sweeper {
   logDeleted({ gte, lt }: KeyRange): void {
     this.#add(async () => {
       const sizeBytes = await this.#level.approximateSize(gte, lt)
-      if (sizeBytes >= deletedLogBytes) await this.#level.compactRange(gte, lt)
+      if (sizeBytes >= deletedLogBytes) await this.#compactRange(gte, lt)
     })
   }
 
@@ -78,9 +88,12 @@ export class Sweeper {
     })
   }
 
-  /** Calls `done` when all ranges that were added so far are deleted. */
+  /** Calls `done` when all ranges that were added so far are deleted, or fails after damage. */
   whenSwept(done: () => void): void {
-    this.#add(async () => done())
+    this.#add(async () => {
+      if (this.#damage !== undefined) throw this.#damage
+      done()
+    })
   }
 
   /**
@@ -115,13 +128,29 @@ export class Sweeper {
     this.#running = undefined
   }
 
+  /** Whether LevelDB can iterate over the first slice of a range, and to the key after it. */
+  async #isSound(range: KeyRange): Promise<boolean> {
+    try {
+      await this.#verify(range, sliceKeys + 1)
+      return true
+    } catch (error) {
+      this.#damage = mustBeDamage(error)
+      return false
+    }
+  }
+
+  async #compactRange(from: Buffer, to: Buffer): Promise<void> {
+    if (this.#damage === undefined) await this.#level.compactRange(from, to)
+  }
+
   async #compact({ gte, lt }: KeyRange): Promise<void> {
     for (let from = gte; !this.#stopped;) {
+      if (!(await this.#isSound({ gte: from, lt }))) return
       const keys = await this.#level
         .keys({ gt: from, lt, limit: sliceKeys, fillCache: false })
         .all()
       const to = keys.length < sliceKeys ? lt : keys.at(-1)!
-      await this.#level.compactRange(from, to)
+      await this.#compactRange(from, to)
       if (to === lt) return
       from = to
     }
@@ -134,15 +163,16 @@ export class Sweeper {
   async #sweep({ gte, lt }: KeyRange, compact: boolean): Promise<void> {
     let from = gte
     let compactFrom = gte
+    if (!(await this.#isSound({ gte, lt }))) return
     for (let slices = 1; !this.#stopped; slices++) {
       const [first] = await this.#level.keys({ gte: from, lt, limit: 1, fillCache: false }).all()
       const ended = first === undefined
       from = first ?? lt
       if (compact && slices > 1 && (ended || slices % slicesToCompact === 0)) {
-        await this.#level.compactRange(compactFrom, from)
+        await this.#compactRange(compactFrom, from)
         compactFrom = from
       }
-      if (ended) return
+      if (ended || (slices > 1 && !(await this.#isSound({ gte: from, lt })))) return
       await this.#level.clear({ gte: from, lt, limit: sliceKeys })
     }
   }
