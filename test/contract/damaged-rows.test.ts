@@ -1,4 +1,5 @@
 import { p2pSession, wholeShare } from '@ringset/protocol'
+import { messageKinds, plainHeader } from '@ringset/protocol/packets'
 import { damagedKey, marksKey } from '@ringset/raft'
 import { RouterMachine } from '@ringset/router/rows'
 import { describe, expect, it } from 'vitest'
@@ -8,7 +9,7 @@ import { codeOf } from '../support/codes.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { append, entryOf, importItems, ownAll, ownRange } from '../support/router-entries.ts'
 import { oneSetTable } from '../support/router-table.ts'
-import { RouterWorld } from '../support/router-world.ts'
+import { appendPayload, RouterWorld } from '../support/router-world.ts'
 
 const table = oneSetTable()
 const garbage = Buffer.from([1, 0xff])
@@ -54,6 +55,16 @@ describe('a leader with a damaged row', () => {
     expect(heads).toContainEqual({ session: damaged, msgid: 3 })
     expect(blamed()).toEqual([key])
     expect(codeOf(sync({ cursors: [{ session: damaged, msgid: 0 }] }))).toBe('DATA_DAMAGED')
+  })
+
+  it('refuses a recall of a damaged message before it reaches the log', () => {
+    const { world, endpoint, key, blamed } = withDamage('/timeline/p2p/ann/bob/a2', garbage)
+    const header = { ...plainHeader, kind: messageKinds.recall, target: 2 }
+    const recall = { ...appendPayload('ann', 'bob', 4), header, body: Buffer.alloc(0) }
+    const answer = world.ask(endpoint, 'APPEND', recall, world.sessionHeader('ann', 'bob'))
+    expect(codeOf(answer)).toBe('DATA_DAMAGED')
+    expect(blamed()).toEqual([key])
+    expect(codeOf(world.append(endpoint, 'cy', 'dan', 2))).toBe('OK')
   })
 
   it('does not take an unreadable ban for none', () => {

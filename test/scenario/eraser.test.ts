@@ -1,12 +1,16 @@
 import { p2pSession } from '@ringset/protocol'
 import { messageKinds, type PayloadOf, plainHeader } from '@ringset/protocol/packets'
+import { damagedKey, marksKey } from '@ringset/raft'
 import type { RoutingTable } from '@ringset/routing-table'
 import { compileTable } from '@ringset/routing-table/codec'
 import { publicEvent } from '@ringset/services/foundation'
 import { expect, test } from 'vitest'
 import { withTenant } from '../../src/arbiter/tenants.ts'
 import { noTenant } from '../../src/limits/tenant-work.ts'
+import { addMarks } from '../../src/raft/damage/marks.ts'
 import { far, GroupWorld, near } from '../support/group-world.ts'
+import { MapRows } from '../support/map-rows.ts'
+import { garbage } from '../support/row-damage.ts'
 
 const [ann, cid] = near
 const [bob, dan] = far
@@ -75,6 +79,40 @@ function erase(world: GroupWorld, uid: string): void {
   const data = () => world.get(uid, 'USER_DATA', { uid, groups: false, skip: 0, limit: 1 })
   for (let i = 0; i < 200 && data().erasure.isRunning; i++) world.pass(100)
 }
+
+test.each([
+  ['garbled', garbage, 0],
+  ['missing', undefined, 0],
+  ['garbled in a long conversation', garbage, 300],
+  ['missing in a long conversation', undefined, 300]
+])('an erasure replaces messages that are %s on all replicas, and goes on', (_, value, more) => {
+  const world = new GroupWorld()
+  const { session } = world
+  world.change(ann, 'create', { uids: [bob, dan] })
+  const senders = [ann, bob, bob, ...Array(more).fill(ann), bob, ann]
+  const [, second] = senders.map(uid => world.send(uid, uid === bob ? 'classified' : 'kept'))
+  const home = [1, 2, 3].map(id => world.node('s1', id))
+  const keys = [...home[0]!.disk.rows.keys()]
+    .filter(key => key.includes(`/timeline/${session}/`))
+    .sort()
+    .slice((second as number) - 1, (second as number) + 1)
+  const marks = new MapRows()
+  addMarks(marks, keys)
+  for (const { replica } of home) {
+    replica.damaged = []
+    replica.tamper(new Map(keys.map(key => [key, value])))
+    replica.tamper(new Map([[marksKey, marks.get(marksKey)]]))
+  }
+
+  erase(world, bob)
+  const { erasure } = world.get(bob, 'USER_DATA', { uid: bob, groups: false, skip: 0, limit: 1 })
+  expect(erasure.isRunning).toBe(false)
+  const rows = [...world.nodes.values()].flatMap(({ disk }) => [...disk.rows])
+  expect(rows.filter(([, row]) => row.includes('classified')).map(([key]) => key)).toEqual([])
+  const read = { uid: ann, session, from: 1, limit: 6, copy: true }
+  expect(world.get(ann, 'HISTORY_READ', read).messages).toHaveLength(6)
+  expect(home.flatMap(({ replica }) => replica.damaged!.map(damagedKey))).toEqual([])
+})
 
 test('the messages of an erased user are not unread in any set', () => {
   const world = new GroupWorld()

@@ -5,6 +5,7 @@ import { compileTable } from '@ringset/routing-table/codec'
 import { describe, expect, it } from 'vitest'
 import { withTenant } from '../../src/arbiter/tenants.ts'
 import { beginEntry, finishEntry } from '../../src/router/kernel/state/entries.ts'
+import { divisionPrefix } from '../../src/router/kernel/state/splits/divisions.ts'
 import { RouterMachine } from '../../src/router/router-machine.ts'
 import { codeOf } from '../support/codes.ts'
 import { MapRows } from '../support/map-rows.ts'
@@ -70,6 +71,22 @@ describe('after the split of a slot', () => {
     const payload = appendPayload('acme-ann', 'acme-ann', 3)
     const answer = world.ask(otherLeader, 'APPEND', payload, world.routedBy('acme-ann'))
     expect(answer.payload).toMatchObject({ msgid: 3 })
+  })
+
+  it('the division waits for a leader whose rows are undisputed, and says so', () => {
+    const world = new RouterWorld(before, ['s1', 's2'])
+    const { replica, router, disk } = world.leader('s1')
+    const divisions = () => [...disk.rows.keys()].filter(key => key.startsWith(divisionPrefix))
+    replica.isDisputed = true
+    world.adopt(withAcme(before))
+    world.pass(2_000)
+    expect(divisions()).toHaveLength(64)
+    expect(router.heldSlots()).toEqual([{ reason: 'undivided', count: 64, firstSlot: 0 }])
+
+    replica.isDisputed = false
+    world.pass(20_000)
+    expect(divisions()).toEqual([])
+    expect(router.heldSlots()).toEqual([])
   })
 
   it('the messages of a group go only to the sets of its members', () => {

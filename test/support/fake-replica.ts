@@ -90,6 +90,7 @@ export class FakeReplica implements ReplicaApi {
   /** If set, it receives no entries from the other replicas. */
   deaf = false
   abandoned = false
+  isDisputed = false
   /** If set, it collects the reported damage. Otherwise damage is a bug, and fails the test. */
   damaged: RingsetError[] | undefined
   /** Simulates an append that is being written. */
@@ -126,7 +127,7 @@ export class FakeReplica implements ReplicaApi {
   comparison() {
     return {
       isOutvoted: false,
-      isDisputed: false,
+      isDisputed: this.isDisputed,
       outvoted: [],
       isDiffering: false,
       isOverdue: false

@@ -14,6 +14,7 @@ import { type EndpointId, isBackEnd, isGroup, p2pSession } from '@ringset/protoc
 import { checkMessage } from '@ringset/protocol/content'
 import {
   hardLimits,
+  isAmendment,
   isContent,
   messageBytes,
   messageKinds,
@@ -43,6 +44,7 @@ import {
 } from '#kernel/state/commands/append.ts'
 import type { ArchivedTarget } from '#kernel/state/commands/append-layout.ts'
 import { isCommandError } from '#kernel/state/commands/command.ts'
+import { getMessage } from '#kernel/state/sessions/timelines.ts'
 import { blocksAtHome, hasDeactivated, keysMaxOf } from './append-check.ts'
 import { withMarkedRecall } from './marked-recall.ts'
 import type { MessagePlans } from './message-plans.ts'
@@ -215,6 +217,11 @@ export class Appends {
       return
     }
     const { session } = payload
+    // A damaged target throws here. In the log it would stall the replicas, and the sender could
+    // not tell whether the amendment was stored.
+    if (payload.header && isAmendment(payload.header.kind) && archived === undefined) {
+      getMessage(this.#term.rows, route.slot, session, payload.header.target)
+    }
     let routing: AppendRouting = route
     if (isGroup(session)) {
       this.#term.env.metrics.count('group_messages_total')

@@ -1,8 +1,9 @@
 import { decodeMessage } from '@ringset/protocol/content'
 import type { MsgidRange } from '@ringset/protocol/packets'
+import { damagedKey } from '@ringset/raft'
 import { LRUCache } from 'lru-cache'
 import { type SessionRow, storedMessages } from '#kernel/state/sessions/sessions.ts'
-import { firstMessage } from '#kernel/state/sessions/timelines.ts'
+import { messageFrom } from '../state/damaged-messages.ts'
 import { isWithdrawable } from '../state/erasure-commands.ts'
 import type { ErasureTerm } from './erasure-term.ts'
 
@@ -58,15 +59,19 @@ export class SenderSpans {
     return { msgid: Math.max(from, spans.to + 1), isDue: spans.to >= latest || spans.to < from }
   }
 
-  #extend({ slot, session, first, latest }: SessionRow, spans: Spans): void {
+  /** Stops before a damaged message, which is then left to the command. */
+  #extend(row: SessionRow, spans: Spans): void {
+    try {
+      this.#examine(row, spans)
+    } catch (error) {
+      if (damagedKey(error) === undefined) throw error
+    }
+  }
+
+  #examine(row: SessionRow, spans: Spans): void {
+    const { first, latest } = row
     for (let count = 0, bytes = 0; count < stepMessages && bytes < stepBytes; count++) {
-      const found = firstMessage(
-        this.#term.rows,
-        slot,
-        session,
-        Math.max(spans.to + 1, first),
-        latest
-      )
+      const found = messageFrom(this.#term.rows, row, Math.max(spans.to + 1, first))
       spans.to = found?.msgid ?? latest
       if (found === undefined) return
       bytes += found.row.length

@@ -7,6 +7,7 @@ import {
   type Message,
   messageKinds,
   name,
+  plainHeader,
   recordKey,
   session,
   uid
@@ -27,7 +28,7 @@ import {
   owned
 } from '#kernel/state/commands/command.ts'
 import type { SessionRow, UserRef } from '#kernel/state/sessions/sessions.ts'
-import { firstMessage } from '#kernel/state/sessions/timelines.ts'
+import { messageOrMark, replaceDamaged } from './damaged-messages.ts'
 import type { ErasureState } from './erasures.ts'
 import { erasuresPerSlot } from './erasures.ts'
 
@@ -94,19 +95,26 @@ export const erasureCommands = {
     layout: struct({ ...owned, targetSets: list(name), session, uid, from: uint() }),
     apply(state, { slot, targetSets, session, uid, from }, entry) {
       const row = state.sessions.get(entry.rows, slot, session)
+      const withdraw = (withdrawal: Withdrawal, { withheld, thread } = plainHeader): void => {
+        beginEra(state, entry, row, targetSets)
+        const fields = { from: uid, clientMsgId: 0, type: messageTypes.text, ...withdrawal }
+        appendOwnMessage(state, entry, row, { ...fields, withheld, thread }, targetSets)
+      }
       let next = Math.max(from, row.first, 1)
       for (let count = 0, bytes = 0; count < stepMessages && bytes < stepBytes; count++) {
-        const found = firstMessage(entry.rows, slot, session, next, row.latest)
+        const found = messageOrMark(entry, row, next)
         if (found === undefined) return { next: 0, latest: row.latest }
+        if (found === 'marked') {
+          replaceDamaged(entry, row, next, uid)
+          withdraw({ kind: messageKinds.recall, target: next++, body: noBody })
+          continue
+        }
         next = found.msgid + 1
         bytes += found.row.length
         const message = decodeMessage(found.row)
         const withdrawal = message.from === uid && withdrawalOf(state, entry, row, message)
         if (!withdrawal) continue
-        beginEra(state, entry, row, targetSets)
-        const fields = { from: uid, clientMsgId: 0, type: messageTypes.text, ...withdrawal }
-        const { withheld, thread } = message.header ?? {}
-        appendOwnMessage(state, entry, row, { ...fields, withheld, thread }, targetSets)
+        withdraw(withdrawal, message.header)
         if (isContent(message)) logRecall(state, entry, row, message, uid)
       }
       return { next, latest: row.latest }
@@ -229,15 +237,20 @@ export function isWithdrawable(message: Message): boolean {
   return isContent(message) || kind === messageKinds.edit || kind === messageKinds.reaction
 }
 
+interface Withdrawal {
+  readonly kind: number
+  readonly target: number
+  readonly body: Buffer
+  readonly late?: []
+}
+
 /** Returns the amendment that withdraws a message, unless it is already fully withdrawn. */
 function withdrawalOf(
   { amendments }: RouterState,
   { rows }: AppliedEntry,
   row: SessionRow,
   message: Message
-):
-  | { readonly kind: number; readonly target: number; readonly body: Buffer; readonly late?: [] }
-  | undefined {
+): Withdrawal | undefined {
   if (!isWithdrawable(message)) return undefined
   const { msgid, from, header, body } = message
   // Recalling a message erases its edits, so a remaining edit must belong to an expired message.
