@@ -15,6 +15,7 @@ export { notifyLevels } from '@ringset/protocol/features'
 export { Account, Files, MemoryStore, Onboarding, Push, Team } from '@ringset/sdk/internal/client'
 export { notifiedCount, notifiedReplies } from '../../src/protocol/push/notify-level.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
+export { SharedOutbox } from '../../src/sdk/client/outbox/shared-outbox.ts'
 export { groupSession, p2pSession, RingsetError }
 
 /** A scripted in-memory client, for page model tests and screenshots. */

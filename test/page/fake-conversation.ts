@@ -8,7 +8,7 @@ import type {
   Message,
   MessageItem
 } from '@ringset/sdk/internal/client'
-import type { ConversationSnapshot } from '../../src/sdk/client/sdk.ts'
+import type { ConversationSnapshot, SendOptions } from '../../src/sdk/client/sdk.ts'
 
 interface Host extends Pick<BasicClient, 'uid' | 'status'> {
   /** New messages fail. */
@@ -145,12 +145,18 @@ export class FakeConversation {
     this.snapshot = { ...this.snapshot, unreadAfter: this.snapshot.readTo }
   }
 
-  async send(body: string | Content): Promise<void> {
+  async send(body: string | Content, { key }: SendOptions = {}) {
     const { uid, status, refuse } = this.#host
     const error = refuse ? new RingsetError('BANNED') : undefined
-    if (!error && status.state === 'connected') this.add(uid, body, { state: 'sent' })
-    else this.add(uid, body, { state: error ? 'failed' : 'waiting', error, msgid: undefined })
+    // Only an outbox gives a key, and it keeps a refused message itself.
+    if (error && key) throw error
+    const isSent = !error && status.state === 'connected'
+    const fields = isSent
+      ? { state: 'sent' as const, ...(key && { key }) }
+      : { state: error ? ('failed' as const) : ('waiting' as const), error, msgid: undefined }
+    const { msgid } = this.add(uid, body, fields)
     this.#host.emit('outgoing', {} as never)
+    return { msgid }
   }
 
   async edit(): Promise<void> {

@@ -111,7 +111,9 @@ export const callOptions = fields(callFields)
 const sendFields = fields({
   ...callFields,
   key: optional(rules.key),
-  type: optional(oneOf(sentTypes))
+  type: optional(oneOf(sentTypes)),
+  keep: optional(rules.flag),
+  deferred: optional(rules.flag)
 })
 
 const noOptions = sendFields({}, 'send.options')
@@ -124,9 +126,9 @@ const noOptions = sendFields({}, 'send.options')
 export function sendArguments(uid: string, to: unknown, body: unknown, options: unknown) {
   const session = sessionOf(uid, to, 'send.to')
   const checked = options === undefined ? noOptions : sendFields(options, 'send.options')
-  const { key, signal, timeoutMs } = checked
+  const { key, signal, timeoutMs, keep, deferred } = checked
   const encoded = encodeBody(body, 'send.body', checked.type)
-  return { key, signal, timeoutMs, session, type: encoded.type, body: encoded.body }
+  return { key, signal, timeoutMs, keep, deferred, session, type: encoded.type, body: encoded.body }
 }
 
 /** Resolves a `ConversationId` to a session id for `uid`. Throws BAD_SESSION, BAD_UID … */

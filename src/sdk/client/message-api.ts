@@ -247,6 +247,13 @@ export interface SendOptions extends CallOptions {
   readonly key?: string | undefined
   /** Default: `text` for a string, `bytes` for a Uint8Array. Not for structured content. */
   readonly type?: 'text' | 'bytes' | 'url' | undefined
+  /**
+   * False if the caller keeps the message itself, as `SharedOutbox` does. It is then neither
+   * stored for the next run nor listed after a failure, and `key` is also the key of its item.
+   */
+  readonly keep?: boolean | undefined
+  /** True if the message was written earlier. It then does not mark those before it as read. */
+  readonly deferred?: boolean | undefined
 }
 
 /** A user, the name of a group, or a session such as `p2pSession('ann', 'bob')`. */

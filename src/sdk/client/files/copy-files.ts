@@ -1,4 +1,4 @@
-import { type Attachment, attachments } from '@ringset/protocol/content'
+import { type Attachment, attachments, type Content } from '@ringset/protocol/content'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'
@@ -39,4 +39,16 @@ export async function copyFiles(
     })
   }
   return copies
+}
+
+/** The content of a forward: without mentions and reply, and with copies of the files. */
+export async function forwardedContent(
+  client: Pick<BasicClient, 'uid' | 'request'>,
+  { content, from, atMs }: { content: Content; from: string; atMs: number },
+  route: Omit<Copy, 'files'>,
+  options: CallOptions
+): Promise<Content> {
+  const { text, customType, fields, forwarded = { from, atMs: Math.floor(atMs) } } = content
+  const files = await copyFiles(client, { ...route, files: content.files ?? [] }, options)
+  return { text, customType, fields, forwarded, files }
 }

@@ -106,10 +106,10 @@ export class Items {
   }
 }
 
-function newItem(
+export function newItem(
   key: string,
   stored: ProtocolMessage,
-  { session, uid }: Surroundings
+  { session, uid }: Pick<Surroundings, 'session' | 'uid'>
 ): MessageItem {
   const message = new ReceivedMessage(session, stored)
   const { msgid, from, atMs, type, body, text, content } = message

@@ -11,7 +11,7 @@ import {
 } from '@ringset/protocol/packets'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
-import { copyFiles } from '../files/copy-files.ts'
+import { forwardedContent } from '../files/copy-files.ts'
 import type { Group, MemberQuery } from '../groups/group-api.ts'
 import type {
   CallOptions,
@@ -256,12 +256,11 @@ class Live implements LiveConversation {
       throw invalid('forward.item', 'a message with content', item)
     }
     const target = this.#env.client.conversation(to)
-    const { type, body, content, from, atMs } = item
+    const { type, body } = item
     if (type === 'bytes' || type === 'url') return await target.send(body, { ...options, type })
-    const { text, customType, fields, forwarded = { from, atMs: Math.floor(atMs) } } = content
-    const copy = { from: this.session, files: content.files ?? [], to }
-    const files = await copyFiles(this.#env.client, copy, options ?? {})
-    return await target.send({ text, customType, fields, forwarded, files }, options)
+    const route = { from: this.session, to }
+    const content = await forwardedContent(this.#env.client, item, route, options ?? {})
+    return await target.send(content, options)
   }
 
   edit(msgid: number, body: Body, options?: CallOptions): Promise<void> {

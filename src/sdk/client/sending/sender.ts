@@ -52,6 +52,8 @@ interface SendRequest {
   readonly key: string | undefined
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number | undefined
+  readonly keep?: boolean | undefined
+  readonly deferred?: boolean | undefined
   /** See `Unsent.outlastsFailure`. */
   readonly outlastsFailure?: boolean | undefined
 }
@@ -119,7 +121,7 @@ export class Sender {
 
   /** Counts the waiting messages together with those in `storedIds`, excluding failed messages. */
   countUnsent(storedIds: readonly number[]): number {
-    const ids = this.#waiting().map(({ clientMsgId }) => clientMsgId)
+    const ids = this.#waiting().flatMap(({ clientMsgId, isKept }) => (isKept ? clientMsgId : []))
     if (!this.#options.hasRandomIds) return ids.length
     const failed = new Set(this.items.failed.map(({ clientMsgId }) => clientMsgId))
     const others = storedIds.filter(id => !failed.has(id))
@@ -150,10 +152,12 @@ export class Sender {
       item.resolve = resolve
       item.reject = reject
       item.outlastsFailure = request.outlastsFailure
+      item.isKept = request.keep !== false
+      item.isDeferred = request.deferred === true
       if (item.key !== undefined && this.#keyedCalls) item.ownAfterMs = this.#keyedCalls.begin(item)
       // Do this first, because `#add` may complete the message immediately.
       item.stopWatching = request.signal && this.#watch(request.signal, item)
-      this.#unsent?.keep(item)
+      if (item.isKept) this.#unsent?.keep(item)
       this.#add(item)
     })
   }
@@ -274,7 +278,7 @@ export class Sender {
     const item = outgoing as OwnMessage
     const isInDoubt = given instanceof RingsetError && item.resolve === undefined
     const result = isInDoubt ? refusal(given, true) : given
-    if (this.#unsent === undefined) this.#report(item, result)
+    if (this.#unsent === undefined || !item.isKept) this.#report(item, result)
     else if (result instanceof RingsetError && this.#keepsInterrupted) {
       this.#interruptedIds.push(item.clientMsgId)
       this.#report(item, keptForNextRun(result))

@@ -28,6 +28,8 @@ export class OwnMessage extends Outgoing {
   result: SendResult | undefined
   /** See `Unsent.outlastsFailure`. */
   outlastsFailure: boolean | undefined
+  /** See `SendOptions.keep`. */
+  isKept = true
   /** Created lazily, when a conversation asks for it. */
   item: UnsentItem | undefined
 }
@@ -79,7 +81,7 @@ export class UnsentItems {
     // The message may have arrived before its acknowledgement.
     if (!outgoing.unsentLink.isListed) return
     const hasFailed = result instanceof RingsetError
-    if (!hasFailed && !isShown) {
+    if (hasFailed ? !outgoing.isKept : !isShown) {
       this.remove(outgoing)
       return
     }
@@ -123,6 +125,7 @@ export class UnsentItems {
 
 function itemOf(outgoing: OwnMessage): UnsentItem {
   // The timestamp works as a key, because it is unique among a client's messages.
-  outgoing.item ??= { key: `unsent ${outgoing.atMs}`, outgoing, result: outgoing.result }
+  const key = (!outgoing.isKept && outgoing.key) || `unsent ${outgoing.atMs}`
+  outgoing.item ??= { key, outgoing, result: outgoing.result }
   return outgoing.item
 }

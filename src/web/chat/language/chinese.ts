@@ -145,6 +145,7 @@ export const chinese: Texts = {
     muted: '免打扰',
     pinned: '已置顶',
     draft: '草稿',
+    waiting: '等待发送',
     failed: '未发送',
     threadIn: title => `话题 · ${title}`,
     markAllRead: '全部标为已读',

@@ -166,6 +166,7 @@ export const english = {
     muted: 'muted',
     pinned: 'pinned',
     draft: 'Draft',
+    waiting: 'Not sent yet',
     failed: 'Not sent',
     threadIn: (title: string) => `Thread · ${title}`,
     markAllRead: 'Mark all as read',

@@ -7,6 +7,11 @@ import { Remembered } from './remembered.ts'
 const entry = 'http://chat.test/'
 
 class FakeStorage extends Map<string, string> implements WebStorage {
+  get length(): number {
+    return this.size
+  }
+
+  key = (index: number) => [...this.keys()][index] ?? null
   getItem = (key: string) => this.get(key) ?? null
   setItem = (key: string, value: string) => void this.set(key, value)
   removeItem = (key: string) => void this.delete(key)
@@ -118,16 +123,17 @@ describe('the account of a tab', () => {
   })
 
   it('asks before a sign-out deletes messages', async () => {
-    const { account, chat, client } = load(() => new FakeStorage())
+    const local = new FakeStorage()
+    const { account, chat, client } = load(() => local)
     await account.signIn({ user: 'ann' }, true)
     client().setState('connecting')
-    await client().with('cid').send('waits')
+    chat()!.uploads.send('p2p/ann/cid', { text: 'waits' })
     client().refuse = true
     await client().with('cid').send('fails')
     await account.requestSignOut()
     expect([account.unsentAtSignOut.value, chat()?.uid]).toEqual([2, 'ann'])
     await account.signOut()
-    expect([account.unsentAtSignOut.value, chat()]).toEqual([0, undefined])
+    expect([account.unsentAtSignOut.value, chat(), ...local]).toEqual([0, undefined])
   })
 
   it.each([

@@ -99,12 +99,12 @@ export class Account {
   get wouldLoseMessages(): boolean {
     const chat = this.#current?.chat
     if (!chat) return false
-    const { connection, later, changes, uploads } = chat
-    const queued = uploads.waiting.value.filter(({ failure }) => !failure)
-    if (queued.some(message => message.uploads.length > 0)) return true
-    const kept = connection.waiting.value + later.outbox.value.length + changes.unsent.value.length
-    if (kept + queued.length === 0) return false
-    return this.storesNothing || chat.client.storeError !== undefined
+    const { connection, later, outbox } = chat
+    const entries = outbox.entries.value
+    if (entries.some(({ uploads, error }) => !error && uploads.some(one => !one.attachment)))
+      return true
+    if (connection.waiting.value + later.outbox.value.length + entries.length === 0) return false
+    return this.storesNothing || !outbox.shared.isDurable || chat.client.storeError !== undefined
   }
 
   /** Like `wouldLoseMessages`, but including drafts and refused messages. */
@@ -173,14 +173,10 @@ export class Account {
   async requestSignOut(): Promise<void> {
     const current = this.#current
     if (!current) return
-    const { client, uploads, later, changes } = current.chat
+    const { client, later, outbox } = current.chat
     const stored = await client.countUnsent()
     const unsent =
-      stored +
-      client.unsentCounts.failed +
-      uploads.waiting.peek().length +
-      changes.unsent.peek().length +
-      later.outbox.peek().length
+      stored + client.unsentCounts.failed + outbox.shared.size + later.outbox.peek().length
     if (this.#current !== current) return
     if (unsent === 0) await this.signOut()
     else this.unsentAtSignOut.value = unsent
@@ -260,6 +256,7 @@ export class Account {
   #forgetUser(): void {
     const { remembered } = this.#options
     const session = this.#current?.session
+    this.#current?.chat.outbox.shared.clear()
     if (session && !session.store) remembered.deleteDrafts(session.user)
     remembered.setTabUser(undefined)
   }

@@ -1,5 +1,5 @@
 /** The part of `localStorage` and `sessionStorage` that the page uses. */
-export type WebStorage = Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>
+export type WebStorage = Pick<Storage, 'getItem' | 'setItem' | 'removeItem' | 'key' | 'length'>
 
 /**
  * JSON values in the browser storage. No method throws. If the storage is blocked or full, values
@@ -15,6 +15,15 @@ export class BrowserStorage {
    */
   constructor(open: () => WebStorage) {
     this.#open = open
+  }
+
+  /** The storage itself, or undefined if it is blocked. */
+  get raw(): WebStorage | undefined {
+    try {
+      return this.#open()
+    } catch {
+      return undefined
+    }
   }
 
   /** Returns undefined if the value is missing or malformed. */

@@ -1,4 +1,4 @@
-import { type Attachment, RingsetError } from '@ringset/sdk/client'
+import { RingsetError } from '@ringset/sdk/client'
 import { FakeClient } from '@ringset/test/page/fake-client.ts'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { loadLanguage } from '../language/language.ts'
@@ -7,8 +7,9 @@ import { type Destination, parsePath, pathOf } from './destination.ts'
 import { changesOfOtherTabs, draftsInMemory } from './draft.ts'
 import { Uploads } from './files/uploads.ts'
 import { findConversations } from './finder.ts'
+import { Notices } from './notices.ts'
 import type { OpenConversation } from './open-conversation.ts'
-import { keepUploads } from './unsent/kept-uploads.ts'
+import { Outbox, refusalOf } from './unsent/outbox.ts'
 
 await loadLanguage('en', [])
 
@@ -23,7 +24,8 @@ function chatOfAnn(place: Destination = { kind: 'user', name: 'bob' }, drafts = 
     open.draft.text = text
     return open.sendDraft()
   }
-  return { fake, chat, open, live, write }
+  const shown = () => open.snapshot.value.items.filter(item => item.kind === 'message')
+  return { fake, chat, open, live, write, shown }
 }
 
 function see(open: OpenConversation, msgid: number): void {
@@ -99,9 +101,9 @@ describe('the chat of a user', () => {
   })
 
   it('sends a text with its indentation, without the empty lines around it', async () => {
-    const { live, write } = chatOfAnn()
+    const { shown, write } = chatOfAnn()
     for (const text of [' \n\n    if (a)\n\tb \n', 'half \ud83d']) await write(text)
-    expect(live.messages.map(({ text }) => text)).toEqual(['    if (a)\n\tb', 'half \ufffd'])
+    expect(shown().map(({ text }) => text)).toEqual(['    if (a)\n\tb', 'half \ufffd'])
   })
 
   it('says that a mention of all has notified no one', async () => {
@@ -113,11 +115,11 @@ describe('the chat of a user', () => {
   })
 
   it.each(['all', 'channel', 'Here', 'everyone', '所有人'])('mentions all with @%s', async name => {
-    const { open, live, write } = chatOfAnn({ kind: 'group', name: 'lake' })
+    const { open, shown, write } = chatOfAnn({ kind: 'group', name: 'lake' })
     vi.spyOn(open, 'mayAlert', 'get').mockReturnValue(true)
     await write(`@${name} lunch`)
     await write(`\`@${name}\``)
-    expect(live.messages.map(({ content }) => content.mentionsAll)).toEqual([true, undefined])
+    expect(shown().map(({ content }) => content.mentionsAll)).toEqual([true, undefined])
   })
 
   it('names a mention of an outsider or of no one, even if it knows all members', async () => {
@@ -162,35 +164,29 @@ describe('the chat of a user', () => {
       await expect.poll(() => [again.subject.value?.item.text, again.draft.text]).toEqual(texts)
       again.endSubject()
     }
-    expect(edit.mock.calls).toMatchObject([[2, { text: 'waits' }]])
+    expect(edit.mock.calls).toMatchObject([[2, { text: 'waits' }, {}]])
     await expect.poll(() => drafts.sessions()).toEqual(['p2p/ann/bob'])
   })
 
-  it('sends a waiting file once, even if another tab has restored it', async () => {
-    const drafts = { ...draftsInMemory(), openFiles: async () => undefined }
-    const { fake, live } = chatOfAnn()
-    const tabOf = (upload: () => Promise<Attachment>) => {
-      const uploads = new Uploads(fake.asClient(), async () => ({ upload, discard: vi.fn() }))
-      onTestFinished(keepUploads(uploads, drafts))
-      return uploads
+  it('sends what the page of 5.0.0 has left in its queues', async () => {
+    const drafts = draftsInMemory()
+    const session = 'p2p/ann/bob'
+    const result = { id: 'f'.repeat(32), name: 'a', type: 'text/plain', sizeBytes: 1 }
+    const message = { id: '1-2', content: { text: 'file' }, atMs: 1 }
+    const old = {
+      [`queued 2 ${session}`]: { atMs: 2, session, content: { text: 'text' }, uploads: [] },
+      'file 1-2': { place: session, name: 'a', type: 'text/plain', details: {}, result, message },
+      [`change pin 1 ${session}`]: { kind: 'pin', session, msgid: 1, atMs: 3 }
     }
-    let finish = (_: Attachment): void => {}
-    const second = new Promise<Attachment>(resolve => {
-      finish = resolve
-    })
-    const first = tabOf(vi.fn().mockResolvedValueOnce({ id: 'a' }).mockReturnValue(second))
-    first.attach(live.session, [new File([], 'a'), new File([], 'b')])
-    first.send(live.session, { text: 'the plan' })
-    await expect.poll(() => first.waiting.value[0]!.uploads[0]!.result.value).toBeDefined()
-    const other = tabOf(vi.fn())
-    const lost = await vi.waitUntil(() =>
-      other.waiting.value[0]?.uploads.find(({ failure }) => failure.value)
-    )
-    other.remove(lost)
-    finish({ id: 'b' } as Attachment)
-    await expect.poll(() => first.waiting.value).toEqual([])
+    for (const [key, value] of Object.entries(old)) drafts.saveDraft(key, JSON.stringify(value))
+    const { fake, live } = chatOfAnn(undefined, drafts)
+    const pin = vi.fn()
+    Object.assign(live, { pin })
+    fake.setState('connected')
+    await expect.poll(() => pin.mock.calls).toHaveLength(1)
     expect(live.messages.map(({ content }) => content)).toEqual([
-      { text: 'the plan', files: [{ id: 'a' }] }
+      { text: 'file', files: [result] },
+      { text: 'text' }
     ])
     expect(drafts.sessions()).toEqual([])
   })
@@ -210,7 +206,7 @@ describe('the chat of a user', () => {
   })
 
   it('looks up the handle of a mention, and says so if it cannot', async () => {
-    const { chat, live, open, write } = chatOfAnn({ kind: 'group', name: 'lake' })
+    const { chat, shown, open, write } = chatOfAnn({ kind: 'group', name: 'lake' })
     const resolve = vi.spyOn(chat.people.directory, 'resolve')
     resolve.mockRejectedValue(new RingsetError('NO_ENTRY_POINT'))
     await write('hi @mei')
@@ -225,11 +221,7 @@ describe('the chat of a user', () => {
     })
     await write('@mei你好')
     await write('offline again, @Mei. `@code`')
-    expect(live.messages.map(({ content }) => content.mentions)).toEqual([
-      undefined,
-      ['u7'],
-      ['u7']
-    ])
+    expect(shown().map(({ content }) => content.mentions)).toEqual([undefined, ['u7'], ['u7']])
   })
 
   it('sends a file after an outage of any length', async () => {
@@ -237,7 +229,13 @@ describe('the chat of a user', () => {
     onTestFinished(() => void vi.useRealTimers())
     const { fake, live, open } = chatOfAnn()
     const upload = vi.fn().mockRejectedValue(new RingsetError('NO_ENTRY_POINT'))
-    const uploads = new Uploads(fake.asClient(), async () => ({ upload, discard: vi.fn() }))
+    const client = fake.asClient()
+    const outbox = new Outbox(client, draftsInMemory(), new Notices(), (...args) =>
+      uploads.finish(...args)
+    )
+    onTestFinished(() => outbox.shared.close())
+    const uploads: Uploads = new Uploads(client, outbox, async () => ({ upload, discard: vi.fn() }))
+    fake.setState('connected')
     uploads.attach(open.live.session, [new File([], 'a')])
     uploads.send(open.live.session, { text: 'the plan' })
     await vi.advanceTimersByTimeAsync(600_000)
@@ -273,13 +271,13 @@ describe('the chat of a user', () => {
       expect(open.draft.text).toBe(shown)
       await write(text!)
     }
-    chat.changes.submit({ kind: 'recall', session: live.session, msgid: item.msgid! })
-    expect(chat.changes.shown.value).toMatchObject([{ text: 'newer' }, { kind: 'recall' }])
+    chat.outbox.change({ kind: 'recall', session: live.session, msgid: item.msgid! })
+    expect(chat.outbox.shownChanges.value).toMatchObject([{ text: 'newer' }, { kind: 'recall' }])
     fake.setState('connected')
     await expect
-      .poll(() => chat.changes.shown.value)
-      .toMatchObject([{ kind: 'recall', failure: expect.any(String) }])
-    expect(edit.mock.calls).toMatchObject([[item.msgid, { text: 'newer' }]])
+      .poll(() => chat.outbox.shownChanges.value)
+      .toMatchObject([{ kind: 'recall', error: { code: 'EDIT_WINDOW_OVER' } }])
+    expect(edit.mock.calls).toMatchObject([[item.msgid, { text: 'newer' }, {}]])
   })
 
   it('keeps a newer edit of another device, and marks the waiting one as refused', async () => {
@@ -290,13 +288,14 @@ describe('the chat of a user', () => {
     await write('meet at 2')
     live.change({ items: [{ ...item, text: 'meet at 3', content: { text: 'meet at 3' } }] })
     fake.setState('connected')
-    await expect.poll(() => chat.changes.shown.value[0]?.failure).toMatch(/another device/)
+    await expect.poll(() => chat.outbox.entries.value[0]?.error).toBeDefined()
+    expect(refusalOf(chat.outbox.entries.value[0]!)).toMatch(/another device/)
     expect(edit).not.toHaveBeenCalled()
     expect([...chat.drafts.marks.value]).toEqual([
       [live.session, { kind: 'failed', text: 'edit to meet at 2' }]
     ])
-    chat.changes.submit(chat.changes.shown.value[0]!)
-    await expect.poll(() => edit.mock.calls).toMatchObject([[1, { text: 'meet at 2' }]])
+    chat.outbox.shared.retry(chat.outbox.entries.value[0]!.id)
+    await expect.poll(() => edit.mock.calls).toMatchObject([[1, { text: 'meet at 2' }, {}]])
     await expect.poll(() => chat.drafts.marks.value.size).toBe(0)
   })
 
@@ -310,7 +309,7 @@ describe('the chat of a user', () => {
     }
     live.change({ items: [{ ...item, text: 'second', content: { text: 'second' } }] })
     fake.setState('connected')
-    await expect.poll(() => edit.mock.calls).toMatchObject([[1, { text: 'third' }]])
+    await expect.poll(() => edit.mock.calls).toMatchObject([[1, { text: 'third' }, {}]])
   })
 
   it('keeps the waiting edit of a deleted message out of the composer', async () => {
@@ -321,8 +320,8 @@ describe('the chat of a user', () => {
     live.change({ items: [{ ...item, recalled: true }] })
     fake.setState('connected')
     await expect
-      .poll(() => chat.changes.shown.value)
-      .toMatchObject([{ text: 'new', failure: expect.stringContaining('deleted') }])
+      .poll(() => chat.outbox.shownChanges.value)
+      .toMatchObject([{ text: 'new', error: { code: 'MESSAGE_RECALLED' } }])
     expect(open.subject.value).toBeUndefined()
   })
 
@@ -330,15 +329,12 @@ describe('the chat of a user', () => {
     const { fake, chat, live, write } = chatOfAnn()
     const source = fake.with('carla')
     const item = source.add('carla', 'wrong claim')
-    const forward = vi.fn()
-    Object.assign(source, { forward })
-    chat.uploads.forwardInTurn({ session: source.session, msgid: 1 }, live.session, '')
+    chat.outbox.forward({ session: source.session, msgid: 1 }, live.session, '')
     await write('after it')
     if (state === 'deleted') source.change({ items: [{ ...item, recalled: true }] })
     else vi.spyOn(fake, 'history').mockRejectedValue(new RingsetError('NOT_MEMBER'))
     fake.setState('connected')
     await expect.poll(() => live.messages.map(({ text }) => text)).toEqual(['after it'])
-    expect(forward).not.toHaveBeenCalled()
     expect(chat.drafts.marks.value.get(live.session)).toEqual({
       kind: 'failed',
       text: expect.stringMatching(/not forwarded.*(deleted|not a member)/)
@@ -358,11 +354,13 @@ describe('the chat of a user', () => {
   })
 
   it('moves a refused message back into the draft', async () => {
-    const { fake, open, live, write } = chatOfAnn()
+    const { fake, open, shown, write } = chatOfAnn()
     fake.refuse = true
+    fake.setState('connected')
     await write('refused')
-    open.restore(live.messages[0]!)
-    expect([live.messages, open.draft.text]).toEqual([[], 'refused'])
+    await expect.poll(() => shown()[0]?.state).toBe('failed')
+    open.restore(shown()[0]!)
+    expect([shown(), open.draft.text]).toEqual([[], 'refused'])
   })
 
   it.each([

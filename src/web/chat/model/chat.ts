@@ -27,10 +27,10 @@ import { CatchUp, stopsOf } from './reading/catch-up.ts'
 import { LiveMessages } from './reading/live-messages.ts'
 import { Groups } from './search/groups.ts'
 import { inSections } from './sections.ts'
-import { Changes } from './unsent/changes.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
 import { Later } from './unsent/later.ts'
-import { forwarderOf } from './unsent/stored-message.ts'
+import { adoptOldQueues } from './unsent/old-queues.ts'
+import { Outbox } from './unsent/outbox.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
 
 /** The number of users whose presence is watched, taken from the most recent conversations. */
@@ -92,7 +92,7 @@ export class Chat {
   readonly bodyLimitBytes: ReadonlySignal<number>
   readonly drafts: UnsentWork
   readonly uploads: Uploads
-  readonly changes: Changes
+  readonly outbox: Outbox
   readonly later: Later
   readonly joinRequests: JoinRequests
   readonly guestGroups: GuestGroups
@@ -102,7 +102,10 @@ export class Chat {
   constructor(client: BasicClient, uid: string, drafts: DraftStore) {
     this.uid = uid
     this.client = client
-    this.connection = new Connection(client)
+    this.outbox = new Outbox(client, drafts, this.notices, (...args) =>
+      this.uploads.finish(...args)
+    )
+    this.connection = new Connection(client, this.outbox.waiting)
     this.conversations = new ConversationList(client)
     this.messages = new LiveMessages(client)
     this.contacts = new Contacts(client, uid)
@@ -113,10 +116,9 @@ export class Chat {
     this.joinRequests = new JoinRequests(client, this.conversations)
     this.guestGroups = new GuestGroups(new Team(client), drafts)
     this.later = new Later({ uid, request: client.request.bind(client) }, drafts)
-    this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
-    this.uploads.forwarder = forwarderOf(client, this.notices)
-    this.drafts = new UnsentWork(drafts, client, this.uploads)
-    this.changes = new Changes(this)
+    this.uploads = new Uploads(client, this.outbox, () => import('./files/uploader.ts'))
+    adoptOldQueues(drafts, this.outbox)
+    this.drafts = new UnsentWork(drafts, client, this.uploads, this.outbox)
     this.bodyLimitBytes = computed(() => {
       // Recompute on each connection, which is when the limit is reported.
       void this.connection.status.value
@@ -152,7 +154,7 @@ export class Chat {
     this.#effects = [
       this.connection.stop,
       ...(drafts.openFiles ? [keepUploads(this.uploads, drafts)] : []),
-      () => this.changes.stop(),
+      () => this.outbox.shared.close(),
       () => this.later.stop(),
       () => this.people.stop(),
       () => this.guestGroups.stop(),
@@ -193,7 +195,8 @@ export class Chat {
   /** The keys of threads and new conversations that have unsent work but are not in the list. */
   draftSessions(): string[] {
     const { conversations, drafts } = this
-    if (!conversations.loaded.value) return []
+    // Without a connection, the list is the stored copy, which may be empty.
+    if (!conversations.loaded.value && !this.connection.interruption.value) return []
     return [...drafts.marks.value.keys()].filter(key =>
       key === sessionOfKey(key) ? !conversations.of(key) : !drafts.shown.value.includes(key)
     )

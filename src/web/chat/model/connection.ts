@@ -19,19 +19,23 @@ export class Connection {
   /** The current interruption. `sending` means reconnected, but with messages still unsent. */
   readonly interruption: ReadonlySignal<Interruption>
   /** The number of messages that the cluster has not stored yet. */
-  readonly waiting = signal(0)
+  readonly waiting: ReadonlySignal<number>
   /** Whether the browser's store was damaged and may have lost unsent messages. */
   readonly hasLostUnsent = signal(false)
   readonly stop: () => void
   readonly #client: BasicClient
   readonly #isProbing = signal(false)
 
-  constructor(client: BasicClient) {
+  /** @param inOutbox the number of messages that wait in the outbox */
+  constructor(client: BasicClient, inOutbox: ReadonlySignal<number> = signal(0)) {
     this.#client = client
+    // The client also counts those that this tab is transmitting.
+    const inClient = signal(0)
+    this.waiting = computed(() => Math.max(inClient.value, inOutbox.value))
     const status = signal(client.status)
     const interrupted = signal(false)
     const countWaiting = (): void => {
-      this.waiting.value = client.unsentCounts.waiting
+      inClient.value = client.unsentCounts.waiting
       this.hasLostUnsent.value = !!client.storeDamage && client.storeDamage.lostUnsent !== 0
     }
     countWaiting()

@@ -1,4 +1,5 @@
 import { batch, computed, signal } from '@preact/signals'
+import type { OutboxOptions, OutboxStorage } from '@ringset/sdk/client'
 
 /** Keeps the drafts of all conversations. */
 export interface DraftStore {
@@ -6,6 +7,8 @@ export interface DraftStore {
   saveDraft(session: string, text: string): void
   /** The conversations that have a draft. */
   sessions(): string[]
+  /** Where the user's outbox is. It lasts as long as the drafts. */
+  readonly outbox: Pick<OutboxOptions, 'name' | 'storage'>
   /**
    * Opens the attachment store. Defined only if drafts survive a reload, and resolves with
    * undefined if their files cannot be persisted.
@@ -44,7 +47,21 @@ export function draftsInMemory(): DraftStore {
   return {
     draftOf: session => drafts.get(session) ?? '',
     saveDraft: (session, text) => (text ? drafts.set(session, text) : drafts.delete(session)),
-    sessions: () => [...drafts.keys()]
+    sessions: () => [...drafts.keys()],
+    outbox: { name: `tab ${crypto.getRandomValues(new Uint32Array(2))}`, storage: memoryStorage() }
+  }
+}
+
+function memoryStorage(): OutboxStorage {
+  const values = new Map<string, string>()
+  return {
+    get length() {
+      return values.size
+    },
+    key: index => [...values.keys()][index] ?? null,
+    getItem: key => values.get(key) ?? null,
+    setItem: (key, value) => void values.set(key, value),
+    removeItem: key => void values.delete(key)
   }
 }
 

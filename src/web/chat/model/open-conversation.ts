@@ -18,9 +18,9 @@ import type { Uploads } from './files/uploads.ts'
 import type { Notices } from './notices.ts'
 import { loadedMax, loadNames, mentionNames, nameOf, people } from './people/names.ts'
 import type { LiveMessages } from './reading/live-messages.ts'
-import type { Changes } from './unsent/changes.ts'
+import type { Outbox } from './unsent/outbox.ts'
 import { contentOf, KeptSubject, type Subject } from './unsent/subject.ts'
-import type { UnsentWork } from './unsent/unsent-work.ts'
+import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 
 /** A message counts as recent for this time after its arrival. */
 const recentMs = 1_000
@@ -39,6 +39,8 @@ const smallGroupMax = 10
 const lookUpTimeoutMs = 5_000
 /** How long the check of a message's mentions waits for a connection. */
 const membersTimeoutMs = 3_600_000
+
+type Words = Pick<Content, 'text' | 'mentions'>
 
 /** Mentions that have notified no one. */
 export interface Unreached {
@@ -61,9 +63,10 @@ export interface ScrollPosition {
 export class OpenConversation {
   readonly kind = 'conversation'
   readonly live: LiveConversation
-  readonly changes: Changes
+  readonly outbox: Outbox
   /** Undefined in a group. `live.peer` is known only after the client has signed in. */
   readonly peer: string | undefined
+  /** The SDK's snapshot, with the messages of the outbox among its items. */
   readonly snapshot: Signal<ConversationSnapshot>
   /** See `placeKey`. */
   readonly key: string
@@ -107,6 +110,7 @@ export class OpenConversation {
   )
   readonly mayPin = computed(() => !this.live.group || this.isAdmin.value)
   readonly #draft: Draft
+  readonly #drafts: UnsentWork
   readonly #subject: KeptSubject
   readonly #client: BasicClient
   readonly #notices: Notices
@@ -138,7 +142,7 @@ export class OpenConversation {
       readonly notices: Notices
       readonly connection: Connection
       readonly uploads: Uploads
-      readonly changes: Changes
+      readonly outbox: Outbox
       readonly drafts: UnsentWork
       readonly conversations: ConversationList
       readonly messages: LiveMessages
@@ -150,7 +154,8 @@ export class OpenConversation {
     this.#client = chat.client
     this.#notices = chat.notices
     this.#uploads = chat.uploads
-    this.changes = chat.changes
+    this.outbox = chat.outbox
+    this.#drafts = chat.drafts
     this.#conversations = chat.conversations
     this.key = placeKey(live.session, live.root)
     const hide = chat.drafts.show(this.key)
@@ -159,7 +164,7 @@ export class OpenConversation {
     const broadcastKey = `broadcast ${this.key}`
     this.broadcast.value = chat.drafts.draftOf(broadcastKey) !== ''
     void live.open()
-    this.snapshot = signal(live.snapshot)
+    this.snapshot = signal(this.#withOutbox())
     const members = computed(() => this.snapshot.value.members)
     const needsMembers = computed(
       () => this.isActive.value && (this.#isInSmallGroup.value || this.draft.text.includes('@'))
@@ -169,6 +174,9 @@ export class OpenConversation {
       () => this.#subject.stop(),
       effect(() => {
         if (live.root) chat.drafts.saveDraft(broadcastKey, this.broadcast.value ? 'yes' : '')
+      }),
+      chat.outbox.shared.on('change', () => {
+        this.#onChange(live.snapshot)
       }),
       live.on('change', snapshot => {
         chat.messages.learn(live.session, snapshot.items)
@@ -215,19 +223,51 @@ export class OpenConversation {
 
   /** Whether the user has this reaction, counting one that is still waiting. */
   hasReacted({ msgid, reactions }: MessageItem, emoji: string): boolean {
-    const waiting = this.changes
-      .waitingFor(this.live.session, msgid)
+    const waiting = this.outbox
+      .changesTo(this.live.session, msgid)
       .find(change => 'emoji' in change && change.emoji === emoji)
     if (waiting) return waiting.kind === 'react'
     return reactions.some(reaction => reaction.own && reaction.emoji === emoji)
   }
 
+  /** Whether the message is pinned, counting a change that is still waiting. */
+  isPinned({ msgid, pinned }: MessageItem): boolean {
+    const waiting = this.outbox
+      .changesTo(this.live.session, msgid)
+      .find(({ kind }) => kind === 'pin' || kind === 'unpin')
+    return waiting ? waiting.kind === 'pin' : pinned
+  }
+
+  /** Whether an item is a message in the outbox, which can be edited before it is stored. */
+  isInOutbox({ key }: MessageItem): boolean {
+    return this.outbox.shared.entries.some(({ id }) => id === key)
+  }
+
   beginEdit(item: MessageItem): void {
-    this.#subject.beginEdit(item, this.#waitingEdit(item.msgid) ?? item.text)
+    const text = this.#waitingEdit(item.msgid) ?? item.text
+    this.#subject.beginEdit(item, item.msgid ?? item.key, text)
+  }
+
+  /** Sends a refused message again. */
+  resend({ key }: MessageItem): void {
+    this.outbox.shared.retry(key)
+    this.live.resend(key)
+  }
+
+  /** Deletes a message that was not stored when the user saw it. */
+  discard({ key }: MessageItem): void {
+    if (this.outbox.shared.remove(key)) return
+    const msgid = this.#msgidOf(key)
+    if (msgid) this.outbox.change({ kind: 'recall', session: this.live.session, msgid })
+    else this.live.discard(key)
+  }
+
+  #msgidOf(key: string): number | undefined {
+    return this.live.snapshot.items.find(item => item.key === key)?.msgid
   }
 
   #waitingEdit(msgid: number | undefined): string | undefined {
-    const waiting = this.changes.waitingFor(this.live.session, msgid)
+    const waiting = this.outbox.changesTo(this.live.session, msgid)
     return waiting.find(change => change.kind === 'edit')?.text
   }
 
@@ -267,17 +307,14 @@ export class OpenConversation {
     this.#lookedUp = ''
     this.unreached.value = undefined
     const mentions = this.#mentionsIn(text)
-    if (subject?.action === 'edit') return this.#sendEdit(subject, { text, mentions })
+    if (subject?.action === 'edit') {
+      await this.#notices.attempt(() => this.#sendEdit(subject, { text, mentions }))
+      return
+    }
     const { session } = this.live
     const parts = this.#partsOf(text)
     await this.#notices.attempt(() => {
-      const mustWait = this.hasFiles || this.#uploads.isHolding(this.key)
-      if (mustWait) this.#uploads.send(session, { text, ...parts })
-      // A later failure is shown on the message itself.
-      else
-        this.live
-          .send(Object.values(parts).some(Boolean) ? { text, ...parts } : text)
-          .catch(() => {})
+      this.#uploads.send(session, { text, ...parts })
       this.#clearDraft()
       void this.#noteUnreached(text, parts)
     })
@@ -309,17 +346,29 @@ export class OpenConversation {
     this.endSubject()
   }
 
-  #sendEdit(subject: Subject, edited: Pick<Content, 'text' | 'mentions'>): void {
-    const msgid = subject.item.msgid!
-    const before = contentOf(subject)
-    if (edited.text !== (this.#waitingEdit(msgid) ?? before?.text)) {
-      const { session, snapshot } = this.live
-      const shown = snapshot.items.find(item => item.msgid === msgid) as MessageItem | undefined
-      const known = [...new Set([before?.text, shown?.text])].filter(text => text !== undefined)
-      this.changes.submit({ kind: 'edit', session, msgid, place: this.key, known, ...edited })
-      void this.#noteUnreached(edited.text, subject.item.content, subject.item.text)
+  #sendEdit(subject: Subject & { action: 'edit' }, edited: Words): void {
+    const { target, item } = subject
+    const isChanged = edited.text !== (this.#waitingEdit(item.msgid) ?? contentOf(subject)?.text)
+    const isRevised = () => typeof target === 'string' && this.outbox.shared.revise(target, edited)
+    if (isChanged && !isRevised()) {
+      const msgid = typeof target === 'string' ? this.#msgidOf(target) : target
+      // Another tab has deleted the waiting message.
+      if (msgid === undefined) this.addToDraft(edited.text)
+      else this.#edit(msgid, edited, contentOf(subject)?.text)
     }
+    if (isChanged) void this.#noteUnreached(edited.text, item.content, item.text)
     this.endSubject()
+  }
+
+  #edit(msgid: number, edited: Words, before: string | undefined): void {
+    const { session, snapshot } = this.live
+    const shown = snapshot.items.find(item => item.msgid === msgid) as MessageItem | undefined
+    const seen = [...new Set([before, shown?.text])].filter(text => text !== undefined)
+    const replaces = seen.length > 0 ? seen : undefined
+    this.outbox.change({ kind: 'edit', session, msgid, replaces, ...edited }, () => {
+      const key = editKey(this.key, msgid)
+      if (this.#drafts.draftOf(key) === '') this.#drafts.saveDraft(key, edited.text)
+    })
   }
 
   /** @param before the text before the edit. Its mentions are not reported again. */
@@ -354,10 +403,10 @@ export class OpenConversation {
   }
 
   /** Moves the text and the files of a failed message back into the composer. */
-  restore({ key, text, content }: MessageItem): void {
-    this.addToDraft(text)
-    this.#uploads.attachAgain(this.key, content.files ?? [])
-    this.live.discard(key)
+  restore(item: MessageItem): void {
+    this.addToDraft(item.text)
+    this.#uploads.attachAgain(this.key, item.content.files ?? [])
+    this.discard(item)
   }
 
   addToDraft(text: string): void {
@@ -389,7 +438,7 @@ export class OpenConversation {
     if (at >= 0 && at < itemsInView) await this.live.loadOlder()
     if (sought !== this.#sought) return
     this.#sought = undefined
-    this.snapshot.value = this.live.snapshot
+    this.snapshot.value = this.#withOutbox()
     this.target.value = sought
   }
 
@@ -491,8 +540,14 @@ export class OpenConversation {
       if (performance.now() - atMs < jumpRepeatMs) this.#sought ??= { ...jump, isAsked: false }
       this.#jumpInCopy = undefined
     }
-    this.snapshot.value = snapshot
+    this.snapshot.value = this.#withOutbox()
     void this.#seek()
+  }
+
+  #withOutbox(): ConversationSnapshot {
+    const { snapshot } = this.live
+    const items = this.outbox.shared.itemsOf(this.live)
+    return items === snapshot.items ? snapshot : { ...snapshot, items }
   }
 
   #allMembers(): ConversationSnapshot['members'] {

@@ -14,6 +14,7 @@ export interface User {
  * two windows of one browser.
  */
 export class Remembered {
+  readonly #entry: string
   readonly #local: BrowserStorage
   readonly #tab: BrowserStorage
   readonly #filesOf: (uid: string) => Promise<FileStore | undefined>
@@ -28,6 +29,7 @@ export class Remembered {
     tab: BrowserStorage,
     filesOf: (uid: string) => Promise<FileStore | undefined> = async () => undefined
   ) {
+    this.#entry = entry
     this.#filesOf = filesOf
     this.#local = local
     this.#tab = tab
@@ -74,6 +76,7 @@ export class Remembered {
         this.#local.set(key, { ...read(), [session]: text || undefined })
       },
       sessions: () => Object.keys(read()),
+      outbox: { name: `${this.#entry} ${uid}`, storage: this.#local.raw },
       openFiles: () => this.#filesOf(uid)
     }
   }

@@ -40,15 +40,7 @@ export async function upload(client: BasicClient, upload: Upload): Promise<Attac
 /** Replaces a photo's upload with an upload of the original file. */
 export function chooseOriginal(uploads: Uploads, photo: Upload): void {
   const original = Object.assign(new Upload(photo.place, photo.file, {}), { isOriginal: true })
-  const replaced = (all: readonly Upload[]) =>
-    all.map(upload => (upload === photo ? original : upload))
-  const { attached, waiting } = uploads
-  attached.value = replaced(attached.peek())
-  waiting.value = waiting
-    .peek()
-    .map(message => ({ ...message, uploads: replaced(message.uploads) }))
-  uploads.remove(photo)
-  void uploads.begin(original)
+  uploads.replace(photo, original)
 }
 
 export function discard(client: BasicClient, session: string, file: Attachment): Promise<void> {

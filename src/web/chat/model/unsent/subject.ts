@@ -3,18 +3,25 @@ import type { BasicClient, Content } from '@ringset/sdk/client'
 import type { Connection } from '../connection.ts'
 import { Draft, sessionOfKey, storedJson } from '../draft.ts'
 import type { Quoted } from '../reading/live-messages.ts'
+import type { Outbox } from './outbox.ts'
 import { storedMessage } from './stored-message.ts'
-import { editKey, type UnsentWork } from './unsent-work.ts'
+import { type EditTarget, editKey, type UnsentWork } from './unsent-work.ts'
 
 /** The message being replied to or edited in the composer. */
 export type Subject =
   | { readonly action: 'reply'; readonly item: Quoted }
-  | { readonly action: 'edit'; readonly item: Quoted; readonly draft: Draft }
+  | {
+      readonly action: 'edit'
+      readonly item: Quoted
+      readonly target: EditTarget
+      readonly draft: Draft
+    }
 
 interface Surroundings {
   readonly client: BasicClient
   readonly connection: Connection
   readonly drafts: UnsentWork
+  readonly outbox: Outbox
 }
 
 /**
@@ -62,7 +69,7 @@ export class KeptSubject {
       }),
       effect(() => {
         const subject = this.current.value
-        if (subject?.item.content !== unread.content) return
+        if (subject?.item.content !== unread.content || !subject.item.msgid) return
         if (connection.status.value.state !== 'connected') return
         untracked(() => this.#itemOf(subject)).then(
           item => {
@@ -75,14 +82,14 @@ export class KeptSubject {
     ]
   }
 
-  beginEdit(item: Quoted, text: string): void {
+  beginEdit(item: Quoted, target: EditTarget, text: string): void {
     const { drafts } = this.#with
-    const key = editKey(this.#place, item.msgid!)
+    const key = editKey(this.#place, target)
     const before = this.current.peek()
     const draft = new Draft(drafts, key)
-    this.current.value = { action: 'edit', item, draft }
+    this.current.value = { action: 'edit', item, target, draft }
     draft.text ||= text
-    if (before?.action === 'edit' && before.item.msgid !== item.msgid) {
+    if (before?.action === 'edit' && before.target !== target) {
       if (before.draft.text === before.item.text) before.draft.text = ''
     }
   }
@@ -106,12 +113,19 @@ export class KeptSubject {
   }
 
   #resume(): void {
-    const { drafts, client } = this.#with
-    const msgid = drafts.editIn(this.#place)
+    const { drafts, client, outbox } = this.#with
+    const target = drafts.editIn(this.#place)
     const reply = storedJson<Pick<Quoted, 'msgid' | 'from'>>(drafts, this.#replyKey)
-    if (msgid !== undefined) {
-      const draft = new Draft(drafts, editKey(this.#place, msgid))
-      this.current.value = { action: 'edit', item: { ...unread, msgid, from: client.uid }, draft }
+    if (target !== undefined) {
+      const draft = new Draft(drafts, editKey(this.#place, target))
+      const entry = outbox.shared.entries.find(({ id }) => id === target)
+      const waiting = entry?.kind === 'message' && {
+        content: entry.content,
+        text: entry.content.text
+      }
+      const msgid = typeof target === 'number' ? target : undefined
+      const item = { ...unread, ...waiting, msgid, from: client.uid }
+      this.current.value = { action: 'edit', item, target, draft }
     } else if (reply?.msgid) this.current.value = { action: 'reply', item: { ...unread, ...reply } }
   }
 }

@@ -134,7 +134,7 @@ function Writing({ chat, open }: ConversationProps) {
   const waitMs = useSlowMode({ chat, open })
   const [isRecording, setRecording] = useState(false)
   const takesFiles = hasFeature('files') && subject?.action !== 'edit'
-  const hasUploads = uploads.attachedTo(open.key).length + uploads.waitingIn(open.key).length > 0
+  const hasUploads = uploads.attachedTo(open.key).length + chat.outbox.heldIn(open.key).length > 0
   const attach = (files: File[]) => notices.attempt(() => uploads.attach(open.key, files))
   if (isRecording) return <Recorder chat={chat} open={open} onEnd={() => setRecording(false)} />
   return (
@@ -192,7 +192,8 @@ function onComposerKey(event: KeyboardEvent, { chat, open }: ConversationProps):
   const newest = open.snapshot
     .peek()
     .items.findLast((item): item is MessageItem => item.kind === 'message' && item.own)
-  if (newest?.msgid === undefined || placeholderOf(newest) || !isChangeable(chat, newest)) return
+  if (!newest || placeholderOf(newest)) return
+  if (!(newest.msgid ? isChangeable(chat, newest) : open.isInOutbox(newest))) return
   event.preventDefault()
   open.beginEdit(newest)
 }

@@ -65,7 +65,7 @@ function PinnedDialog(props: ConversationProps) {
                 icon={CloseIcon}
                 label={t.messageMenu.unpin}
                 onClick={() =>
-                  open.changes.submit({
+                  open.outbox.change({
                     kind: 'unpin',
                     session: open.live.session,
                     msgid: item.msgid!

@@ -1,3 +1,4 @@
+import type { OutboxUpload } from '@ringset/sdk/client'
 import { useEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import { nameOf } from '../../model/files/file-kind.ts'
@@ -6,6 +7,7 @@ import { sizeText } from '../../model/files/size-text.ts'
 import { chooseOriginal } from '../../model/files/uploader.ts'
 import type { Upload, Uploads } from '../../model/files/uploads.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
+import { type HeldMessage, refusalOf } from '../../model/unsent/outbox.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon } from '../icons.tsx'
 import { FileIcon } from './file-icons.tsx'
@@ -18,32 +20,20 @@ interface UploadListProps {
 
 /** Lists the sent messages that are waiting for uploads, followed by the draft's attachments. */
 export function UploadList({ uploads, open }: UploadListProps) {
-  const listOf = (files: readonly Upload[]) => (
-    <ul aria-label={t.files.uploads}>
-      {files.map(upload => (
-        <Item key={upload} upload={upload} uploads={uploads} open={open} />
-      ))}
-    </ul>
-  )
   const attached = uploads.attachedTo(open.key)
-  const waiting = uploads.waitingIn(open.key)
-  const hasFiles = waiting.some(message => message.uploads.length > 0)
+  const held = open.outbox.heldIn(open.key)
+  const hasFiles = held.some(message => message.uploads.length > 0)
   return (
     <div class="uploads">
-      {waiting.map(message => (
-        <div class="waiting-message" key={message.content}>
-          {message.failure ? (
-            <p class="danger">{message.failure}</p>
-          ) : (
-            <p class="hint">
-              <b>{hasFiles ? t.files.waiting : t.message.states.waiting}</b>
-              {(message.content.text || message.original) && ' · '}
-              {message.original && t.messageMenu.forward}
-              <bdi>{message.content.text.slice(0, 200)}</bdi>
-            </p>
-          )}
+      {held.map(message => (
+        <div class="waiting-message" key={message.id}>
+          <Summary message={message} hasFiles={hasFiles} />
           {message.uploads.length > 0 ? (
-            listOf(message.uploads)
+            <ul aria-label={t.files.uploads}>
+              {message.uploads.map(({ file, ...shared }) => (
+                <Item key={file.id} upload={uploads.of(file)} {...{ shared, uploads, open }} />
+              ))}
+            </ul>
           ) : (
             <button
               type="button"
@@ -51,7 +41,6 @@ export function UploadList({ uploads, open }: UploadListProps) {
               onClick={event => {
                 focusField(event)
                 open.addToDraft(uploads.withdraw(message))
-                uploads.sendComplete()
               }}
             >
               {t.common.cancel}
@@ -59,19 +48,45 @@ export function UploadList({ uploads, open }: UploadListProps) {
           )}
         </div>
       ))}
-      {attached.length > 0 && listOf(attached)}
+      {attached.length > 0 && (
+        <ul aria-label={t.files.uploads}>
+          {attached.map(upload => (
+            <Item key={upload.id} upload={upload} uploads={uploads} open={open} />
+          ))}
+        </ul>
+      )}
     </div>
   )
 }
 
-function Item({ upload, uploads, open }: UploadListProps & { readonly upload: Upload }) {
+function Summary({ message, hasFiles }: { message: HeldMessage; hasFiles: boolean }) {
+  if (message.kind === 'forward' && message.error) return <p class="danger">{refusalOf(message)}</p>
+  const text = message.kind === 'forward' ? t.messageMenu.forward : message.content.text
+  return (
+    <p class="hint">
+      <b>{hasFiles ? t.files.waiting : t.message.states.waiting}</b>
+      {text && ' · '}
+      <bdi>{text.slice(0, 200)}</bdi>
+    </p>
+  )
+}
+
+interface ItemProps extends UploadListProps {
+  readonly upload: Upload
+  /** The file's state in the outbox, where another tab may be uploading it. */
+  readonly shared?: Omit<OutboxUpload, 'file'>
+}
+
+function Item({ upload, shared, uploads, open }: ItemProps) {
   const { file } = upload
   const name = upload.details.voice ? t.files.voice : nameOf(file)
   const thumbnail = upload.thumbnail.value
   const url = useMemo(() => thumbnail && URL.createObjectURL(thumbnail), [thumbnail])
   useEffect(() => () => void (url && URL.revokeObjectURL(url)), [url])
-  const failure = upload.failure.value
-  const isRunning = !failure && !upload.result.value
+  const result = shared?.attachment ?? upload.result.value
+  const refusal = shared?.error && refusalOf({ kind: 'message', error: shared.error })
+  const failure = result ? undefined : (refusal ?? upload.failure.value)
+  const isRunning = !failure && !result
   const sentBytes = upload.sentBytes.value
   const remove = (event: MouseEvent): void => {
     focusField(event)
@@ -89,10 +104,10 @@ function Item({ upload, uploads, open }: UploadListProps & { readonly upload: Up
         ) : (
           <span class="hint">
             {isRunning && `${sizeText(sentBytes)} / `}
-            {sizeText(upload.result.value?.sizeBytes ?? file.size)}
+            {sizeText(result?.sizeBytes ?? upload.sizeBytes)}
           </span>
         )}
-        {isRunning && <progress aria-label={name} max={file.size || 1} value={sentBytes} />}
+        {isRunning && <progress aria-label={name} max={upload.sizeBytes || 1} value={sentBytes} />}
         {upload.isOriginal && <span class="hint">{t.files.original}</span>}
         {!upload.isOriginal && file.size > 0 && isPhoto(file) && (
           <button

@@ -155,7 +155,7 @@ function ReminderActions({ chat, item }: { readonly chat: Chat; readonly item: M
   const about = session && msgid ? { session, msgid } : undefined
   const notes = p2pSession(chat.uid, chat.uid)
   const mark = (emoji: string): void =>
-    chat.changes.submit({ kind: 'react', session: notes, msgid: item.msgid!, emoji })
+    chat.outbox.change({ kind: 'react', session: notes, msgid: item.msgid!, emoji })
   const snooze = () =>
     showOverlay(
       <RemindDialog

@@ -42,12 +42,12 @@ export function ForwardDialog({ chat, open, item }: ItemProps) {
   const forward = ({ title, to }: (typeof recipients)[number]): void => {
     close()
     const target = chat.client.conversation(to).session
-    const { uploads, client } = chat
+    const { outbox, client } = chat
     if (client.status.state !== 'connected')
       notices.inform(changeTexts().forwardWaitsOffline(title))
-    else if (uploads.waitingIn(target).some(message => message.uploads.length > 0))
+    else if (outbox.heldIn(target).some(message => message.uploads.length > 0))
       notices.inform(changeTexts().forwardWaits(title))
-    uploads.forwardInTurn({ session, msgid: item.msgid! }, target, t.messageMenu.forwarded(title))
+    outbox.forward({ session, msgid: item.msgid! }, target, t.messageMenu.forwarded(title))
   }
   return (
     <Dialog title={t.messageMenu.forwardTo}>

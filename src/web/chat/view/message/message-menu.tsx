@@ -41,6 +41,12 @@ export function showMessageMenu(
     ...(open && msgid !== undefined && !item.recalled
       ? [...changesOf(chat, open, item, msgid), ...referencesTo(chat, open, item)]
       : []),
+    open?.isInOutbox(item) &&
+      open.mayWrite && {
+        label: t.common.edit,
+        icon: icons.EditIcon,
+        run: () => open.beginEdit(item)
+      },
     hasText && {
       label: t.messageMenu.copy,
       icon: icons.CopyIcon,
@@ -104,7 +110,7 @@ function referencesTo(
 
 export function toggleReaction(open: OpenConversation, item: MessageItem, emoji: string): void {
   const kind = open.hasReacted(item, emoji) ? 'unreact' : 'react'
-  open.changes.submit({ kind, session: open.live.session, msgid: item.msgid!, emoji })
+  open.outbox.change({ kind, session: open.live.session, msgid: item.msgid!, emoji })
 }
 
 export function showReactions(chat: Chat, open: OpenConversation, item: MessageItem): void {
@@ -122,6 +128,7 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
   }
   if (!open.isActive.peek()) return [forward]
   const react = (emoji: string) => toggleReaction(open, item, emoji)
+  const isPinned = open.isPinned(item)
   return [
     ...quickReactions.map(emoji => ({
       label: t.messageMenu.reactWith(emoji),
@@ -156,10 +163,10 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
       },
     forward,
     open.mayPin.peek() && {
-      label: item.pinned ? t.messageMenu.unpin : t.messageMenu.pin,
+      label: isPinned ? t.messageMenu.unpin : t.messageMenu.pin,
       icon: icons.PinIcon,
       run: () =>
-        chat.changes.submit({ kind: item.pinned ? 'unpin' : 'pin', session: live.session, msgid })
+        chat.outbox.change({ kind: isPinned ? 'unpin' : 'pin', session: live.session, msgid })
     },
     item.own &&
       item.thread?.broadcast !== false &&
@@ -177,16 +184,17 @@ export function isChangeable({ client }: Chat, { own, atMs }: MessageItem): bool
   return own && Date.now() - atMs < (client.editWindowMs ?? Number.POSITIVE_INFINITY)
 }
 
-function removalOf(chat: Chat, { live }: OpenConversation, item: MessageItem) {
-  const { msgid, key, recalled } = item
+function removalOf(chat: Chat, open: OpenConversation, item: MessageItem) {
+  const { live } = open
+  const { msgid, recalled } = item
   const look = { icon: icons.DeleteIcon, isDangerous: true }
-  if (msgid === undefined) return { ...look, label: t.common.delete, run: () => live.discard(key) }
+  if (msgid === undefined) return { ...look, label: t.common.delete, run: () => open.discard(item) }
   // This applies even in a dissolved group.
   const { group } = live.snapshot
   if (live.group && group?.state !== 'member') return undefined
   const isAdmin = group !== undefined && group.role !== 'member'
   if (recalled || !(isChangeable(chat, item) || isAdmin)) return undefined
-  const recall = () => chat.changes.submit({ kind: 'recall', session: live.session, msgid })
+  const recall = () => chat.outbox.change({ kind: 'recall', session: live.session, msgid })
   const run = () => confirmAction(t.messageMenu.recallQuestion, recall)
   return { ...look, label: t.messageMenu.recall, run }
 }

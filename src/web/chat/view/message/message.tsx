@@ -320,11 +320,11 @@ function Failure({ open, item }: Omit<ItemProps, 'chat'>) {
       <button
         type="button"
         class="text-button"
-        onClick={() => (isTooLarge ? open.restore(item) : open.live.resend(item.key))}
+        onClick={() => (isTooLarge ? open.restore(item) : open.resend(item))}
       >
         {isTooLarge ? t.common.edit : t.message.sendAgain}
       </button>
-      <button type="button" class="text-button" onClick={() => open.live.discard(item.key)}>
+      <button type="button" class="text-button" onClick={() => open.discard(item)}>
         {t.common.delete}
       </button>
     </p>

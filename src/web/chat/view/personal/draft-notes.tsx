@@ -5,6 +5,7 @@ import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation, Unreached } from '../../model/open-conversation.ts'
 import { isGuest, mentionOf, nameOf } from '../../model/people/names.ts'
+import { refusalOf } from '../../model/unsent/outbox.ts'
 import { clockText } from '../../text/call-text.ts'
 import { isolated, namesText } from '../../text/event-text.ts'
 import { copyText } from '../clipboard.ts'
@@ -125,8 +126,8 @@ async function addAndNotify(
   }
   const { files: attached } = item?.content ?? {}
   const files = attached && (await new Files(client).copy(live.session, attached, live.session))
-  // A later failure is shown on the message itself.
-  live.send({ text, files, mentions: [...outsiders] }).catch(() => {})
+  const content = { text, files, mentions: [...outsiders], thread: live.root }
+  open.outbox.shared.add({ kind: 'message', session: live.session, content })
 }
 
 /** Shows the slow mode interval, or the time until the user may send again. */
@@ -152,13 +153,15 @@ export function SlowModeNote({
 export function KeptDraft({ chat, open }: ConversationProps) {
   const { draft, key } = open
   const files = chat.uploads.attachedTo(key)
-  const waiting = chat.uploads.waitingIn(key)
-  const texts = waiting.map(({ content, failure }) => failure ?? content.text)
+  const waiting = chat.outbox.heldIn(key)
+  const texts = waiting.map(one =>
+    one.kind === 'message' ? one.content.text : one.error ? refusalOf(one) : ''
+  )
   const text = [...texts, draft.text].join('\n').trim()
   const uploads = [...files, ...waiting.flatMap(message => message.uploads)]
   const remove = (): void => {
     for (const message of waiting) chat.uploads.withdraw(message)
-    for (const upload of uploads) chat.uploads.remove(upload)
+    for (const upload of files) chat.uploads.remove(upload)
     draft.text = ''
     open.endSubject()
   }
