@@ -137,6 +137,24 @@ describe('the forms of the console', { timeout: hangTimeoutMs(90_000) }, () => {
     await press(page, 'Close')
     await page.unroute('**/api/issue')
   })
+
+  it('take over the key of a former administrator from its alert', async () => {
+    const other = await signInAs('otto', 'Otto Other', 'administrator')
+    await other.getByRole('link', { name: 'Integrations' }).first().click()
+    await press(other, 'New key')
+    await other.getByLabel('Name', { exact: true }).fill('billing')
+    await other.getByLabel('users:read').check()
+    await press(other, 'Create')
+    await other.getByLabel('Key', { exact: true }).waitFor()
+    await other.close()
+    await test.cluster.control.api.setAccountRole({ uid: 'otto', role: 'none' })
+    await open('Alerts')
+    const alerts = page.getByRole('region', { name: 'Table of current alerts' })
+    const button = alerts.getByRole('button', { name: 'Take over billing' })
+    await button.click()
+    await press(page, 'Confirm')
+    await button.waitFor({ state: 'detached' })
+  })
 })
 
 describe('the sign-in to the console', { timeout: 60_000 }, () => {

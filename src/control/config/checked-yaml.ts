@@ -12,6 +12,8 @@ export interface Violation {
   readonly path: FieldPath
   readonly rule: string
   readonly text: string
+  /** Set if a number is out of range, so that a form can show the limit in its own unit. */
+  readonly bound?: { readonly side: 'at least' | 'at most'; readonly value: number } | undefined
 }
 
 /**
@@ -47,6 +49,8 @@ export interface CheckedYaml<T> {
   readonly locate: Locate
   /** The content of the file, without defaults; undefined if the text is not valid YAML. */
   readonly raw?: unknown
+  /** The problems as data; undefined if the text is not valid YAML. */
+  readonly violations?: readonly Violation[]
 }
 
 type Locate = (path: FieldPath, isKey?: boolean) => [line: number, column: number]
@@ -106,15 +110,17 @@ export function checkValue<T>(
   const written = parsed.success ? raw : withoutUnknownKeys(raw, issues)
   const rest = parsed.success ? parsed : schema.safeParse(written, { jitless: true })
   const unknown = issues.flatMap(issue =>
-    issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw, locate) : []
+    issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw) : []
   )
-  const problems = [
+  const found = [
     ...unknown,
-    ...(rest.error?.issues ?? []).map(issue => issueProblem(issue, written, locate)),
-    ...violations(written, rest.data).map(violation => problem(locate(violation.path), violation))
+    ...(rest.error?.issues ?? []).map(issue => violationOf(issue, written)),
+    ...violations(written, rest.data)
   ]
+  const problems = found.map(one => problem(locate(one.path, unknown.includes(one)), one))
   problems.sort((a, b) => a.line - b.line || a.column - b.column)
-  return { value: problems.length === 0 ? rest.data : undefined, problems, locate, raw }
+  const value = problems.length === 0 ? rest.data : undefined
+  return { value, problems, locate, raw, violations: found }
 }
 
 /**
@@ -159,22 +165,29 @@ export function problem(
 function unknownFields(
   { path: holder, keys }: Extract<Issue, { code: 'unrecognized_keys' }>,
   schema: unknown,
-  value: unknown,
-  locate: Locate
-): ConfigProblem[] {
+  value: unknown
+): Violation[] {
   return keys.map(key => {
     const path = [...(holder as FieldPath), key]
     const suggestion = nearest(key, siblings(schema, holder, value))
     const text = suggestion === undefined ? 'is unknown' : `is unknown; did you mean ${suggestion}?`
-    return problem(locate(path, true), { path, rule: 'unknown-field', text })
+    return { path, rule: 'unknown-field', text }
   })
 }
 
-function issueProblem(issue: Issue, value: unknown, locate: Locate): ConfigProblem {
+function violationOf(issue: Issue, value: unknown): Violation {
   const path = issue.path as FieldPath
   const missing = issue.code === 'invalid_type' && valueAt(value, path) === undefined
   const rule = missing ? 'required' : issue.code.replaceAll('_', '-')
-  return problem(locate(path), { path, rule, text: missing ? 'is missing' : issueText(issue) })
+  return { path, rule, text: missing ? 'is missing' : issueText(issue), bound: boundOf(issue) }
+}
+
+function boundOf(issue: Issue): Violation['bound'] {
+  if (issue.code !== 'too_small' && issue.code !== 'too_big') return undefined
+  if (issue.origin === 'string' || issue.origin === 'array') return undefined
+  return issue.code === 'too_small'
+    ? { side: 'at least', value: Number(issue.minimum) }
+    : { side: 'at most', value: Number(issue.maximum) }
 }
 
 const typeWords: Readonly<Record<string, string>> = {

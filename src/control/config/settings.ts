@@ -3,7 +3,7 @@ import { parseJson } from '@ringset/base/input'
 import type { Setting } from '@ringset/routing-table'
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { checkValue, fieldName } from './checked-yaml.ts'
+import { checkValue, fieldName, type Violation } from './checked-yaml.ts'
 import { configSchema, fromFeatureSettings } from './feature-settings.ts'
 import { nearest } from './nearest.ts'
 import { violations } from './rules/rules.ts'
@@ -116,7 +116,7 @@ export function typedValue(name: string, text: string): unknown {
   try {
     return parse(text, { logLevel: 'error' })
   } catch {
-    throw new RingsetError('SETTING_INVALID', `the value of ${name} is not YAML`)
+    throw invalid([{ path: name.split('.'), rule: 'yaml', text: 'is not valid YAML' }])
   }
 }
 
@@ -151,8 +151,8 @@ export function withOverrides(file: ClusterConfig, settings: readonly Setting[])
     const section = valueIn(config, path.join('.')) as Section
     section[key] = value
   }
-  const broken = violations(config).map(({ path, text }) => `${fieldName(path)} ${text}`)
-  if (broken.length > 0) throw new RingsetError('SETTING_INVALID', broken.join('; '))
+  const broken = violations(config)
+  if (broken.length > 0) throw invalid(broken)
   return config
 }
 
@@ -162,8 +162,20 @@ function parsed({ name, json }: Setting): unknown {
   if (written === undefined)
     throw new RingsetError('SETTING_INVALID', `the value of ${name} is not JSON`)
   const { schema } = fields().get(name)!
-  const { value, problems } = checkValue(written, { schema, violations: () => [] })
-  const [first] = problems
-  if (first === undefined) return value
-  throw new RingsetError('SETTING_INVALID', `${name}${first.field} ${first.text}`)
+  const checked = checkValue(written, { schema, violations: () => [] })
+  const [first] = checked.violations!
+  if (first === undefined) return checked.value
+  throw invalid([{ ...first, path: [...name.split('.'), ...first.path] }])
 }
+
+const causes = new WeakMap<RingsetError, readonly Violation[]>()
+
+function invalid(broken: readonly Violation[]): RingsetError {
+  const text = broken.map(({ path, text }) => `${fieldName(path)} ${text}`).join('; ')
+  const error = new RingsetError('SETTING_INVALID', text)
+  causes.set(error, broken)
+  return error
+}
+
+/** The broken rules behind a SETTING_INVALID that this process has raised. */
+export const violationsOf = (error: RingsetError): readonly Violation[] => causes.get(error) ?? []

@@ -181,6 +181,7 @@ export {
   settingOfYaml,
   typedValue,
   valueIn,
+  violationsOf,
   withOverrides,
   writtenValue
 } from '../config/settings.ts'

@@ -125,7 +125,7 @@ async function createUser(context: ServiceContext, uid: string, person: Person):
   const isGuest = becomesGuest(person)
   // Do this before creating the account, so that a crash cannot leave an ordinary member.
   if (isGuest && !(await guests.has(uid))) {
-    await guests.create(uid, { untilMs: 0, invitedBy: person.source }, false)
+    await guests.create(uid, { groups: [], untilMs: 0, invitedBy: person.source }, false)
   }
   // The link is discarded: an administrator sends a new one.
   if (config.entry.signIn === 'accounts' && accountUid(uid) === uid && !(await accounts.get(uid))) {

@@ -11,7 +11,7 @@ import { z } from 'zod'
 import { failoverOrigins, type Operators, pagePolicy, refuseOtherPages } from './access.ts'
 import { type Action, action, type Issue, issue } from './api/actions.ts'
 import type { Greeting, Operator, Reads, Writes } from './api/console-api.ts'
-import { inFormWords } from './manage/setting-errors.ts'
+import { forForm } from './manage/setting-errors.ts'
 
 const query = z.object({
   /** A uid, a group name or a page cursor. */
@@ -99,7 +99,7 @@ async function addCalls(api: FastifyInstance, options: RouteOptions) {
     if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
     const { status } = codedError(error)
     const isRefusal = status === 500 && !errorCodes[error.code].retry
-    return reply.code(isRefusal ? 409 : status).send(failureOf(inFormWords(error)))
+    return reply.code(isRefusal ? 409 : status).send(failureOf(forForm(error)))
   })
   const schema = { hide: true }
   api.get('/hello', { schema }, async (request): Promise<Greeting> => {

@@ -5,7 +5,7 @@ import { AuditLog, type Collection, failureText, operatorsOwner } from '@ringset
 import type { Action } from './api/actions.ts'
 import type { ListPage, Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
-import { inFormWords } from './manage/setting-errors.ts'
+import { forForm } from './manage/setting-errors.ts'
 
 export interface Progress {
   readonly signal: AbortSignal
@@ -180,7 +180,7 @@ const isRunning = ({ state }: Task): boolean => state === 'running'
 /** Says why an action has failed, and what to do next. */
 function adviceOf(error: unknown): string {
   if (!(error instanceof RingsetError)) return failureText(error)
-  return `${failureText(inFormWords(error))}. ${error.remedy}`
+  return `${failureText(forForm(error))}. ${error.remedy}`
 }
 
 /**

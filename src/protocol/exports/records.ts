@@ -8,6 +8,7 @@ export {
   factor,
   type Generation,
   type Passkey,
+  revokedLink,
   type StoredSignIn,
   type StoredTicket,
   type TicketFacts,

@@ -34,7 +34,9 @@ const trial = record({
   /** The members that the earlier parts would add. */
   added: uint(),
   /** Whether the group is about to be created. */
-  isNew: bool()
+  isNew: bool(),
+  /** Tries the user's `leave` instead of the request's change. */
+  isLeave: added(optional(bool()), undefined)
 })
 
 /** The change that a GROUP_CHANGE makes, or that it only tries. */
@@ -61,7 +63,8 @@ export const groupKinds = {
    * With `trial`, nothing changes: the request is refused if a change of `trial.uids` would be, and
    * `added` counts those who would become members. A client tries all parts of a long list before
    * it changes the first. `change.uids` is then empty, so that a server that ignores `trial` does
-   * nothing either.
+   * nothing either. After a trial with `isLeave`, `owner` is who would own the group, or is empty
+   * if the group would be dissolved.
    */
   ...request(
     'GROUP_CHANGE',
@@ -75,7 +78,12 @@ export const groupKinds = {
       trial: added(optional(trial), undefined),
       extras: added(optional(groupExtras), undefined)
     }),
-    struct({ msgid: uint(), changed: bool(), added: added(optional(uint()), undefined) }),
+    struct({
+      msgid: uint(),
+      changed: bool(),
+      added: added(optional(uint()), undefined),
+      owner: added(optional(uid), undefined)
+    }),
     {
       ...fromUsers,
       effect: ({ trial }) => (trial ? 'none' : 'data'),

@@ -41,6 +41,7 @@ import {
   groupReceipt,
   hardLimits,
   hasKey,
+  hiddenFrom,
   highWaterMark,
   historyPage,
   isRolledBack,
@@ -289,7 +290,10 @@ export const kinds = {
   TOKEN_OK: kind(45, empty),
 
   /** An ephemeral signal to the other member's online devices: no response, storage or retry. */
-  SIGNAL: kind(50, struct({ uid, session, name: text(hardLimits.signalNameBytes), piece })),
+  SIGNAL: kind(
+    50,
+    struct({ uid, session, name: text(hardLimits.signalNameBytes), piece, hiddenFrom })
+  ),
 
   ...requestKinds,
   ...conversationKinds,

@@ -256,6 +256,9 @@ export const shown = added(optional(list(session, groupLimits.shownGroups)), und
 
 export const signalPieceBytes = 1_024
 
+/** The members whom a signal's sender has blocked. Only routers set it, for other sets. */
+export const hiddenFrom = added(optional(list(uid, 1_000)), undefined)
+
 /**
  * A part of a streamed message. `offset` is its position in UTF-16 code units. If `text` is absent,
  * the stream has ended. Only the server API and entry points send it.

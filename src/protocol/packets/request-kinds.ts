@@ -82,10 +82,16 @@ const users = list(
     guest: guestStatus,
     /** Present only if the request names a single user. */
     accountId,
-    isTenantBan: added(optional(bool()), undefined)
+    isTenantBan: added(optional(bool()), undefined),
+    /** Present only on request, for a user who has never accepted an invitation. */
+    invitation: added(optional(oneOf(['pending', 'revoked'])), undefined)
   }),
   1_000
 )
+const lookup = struct({
+  uids: list(uid, 1_000),
+  withInvitations: added(optional(bool()), undefined)
+})
 const connection = struct({ uid, route })
 /** `issuedAtMs` and `accountId` come from the connect token. */
 const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark, accountId })
@@ -253,7 +259,7 @@ export const requestKinds = {
    * `bannedSinceMs` is a wall-clock time, or 0 if the user is not banned. `changes` counts how many
    * times operators have changed the user's access.
    */
-  ...request('LOOKUP', 70, struct({ uids: list(uid, 1_000) }), struct({ users }), {
+  ...request('LOOKUP', 70, lookup, struct({ users }), {
     ...fromClients,
     effect: 'none',
     routing: 'explicit'

@@ -97,6 +97,9 @@ export type Account = z.output<typeof account>
 /** Placeholder for an account that needs a new link after a restore. No code matches it. */
 export const voidLink = { hash: 'void', expiresAtMs: 0 } as const
 
+/** The link of a revoked invitation. No code matches it. */
+export const revokedLink = { hash: 'revoked', expiresAtMs: 0, isReset: false } as const
+
 const ticketFacts = z.object({
   /** The ticket is valid only while the password has this hash. */
   passwordHash: z.string(),

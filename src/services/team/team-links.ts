@@ -7,6 +7,7 @@ import { linkCode } from '../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Collection } from '../foundation/records/collection.ts'
 import { placedId } from '../foundation/records/placed-id.ts'
+import { ignoreUnavailable } from '../foundation/records/sets.ts'
 import { hashOf } from '../foundation/sign-in/guesses/known-sources.ts'
 import { isTaken } from '../foundation/users/known-users.ts'
 import { mayStillInvite } from '../foundation/users/link-sources.ts'
@@ -112,7 +113,11 @@ export class TeamLinks {
 
   async list(after: string | undefined) {
     const { items, ...page } = await this.#links.find({ after })
-    return { links: items.map(({ key, value, dueAtMs }) => shown(key, value, dueAtMs)), ...page }
+    const links = items.map(async ({ key, value, dueAtMs }) => {
+      const mayInvite = await mayStillInvite(this.#context, value).catch(ignoreUnavailable)
+      return { ...shown(key, value, dueAtMs), ...(mayInvite === false && { isSuspended: true }) }
+    })
+    return { links: await Promise.all(links), ...page }
   }
 
   /**

@@ -146,6 +146,17 @@ describe.each(['guest', 'member'])('an invited %s', kind => {
     expect(messages.filter(({ text }) => text?.includes('history'))).toEqual([])
     await api.removeGroupMembers({ group: 'project', uids: [uid] })
   })
+
+  it.each(['guest', 'member'] as const)('and returns as a %s gets the history', async again => {
+    const uid = `ria-${kind}-${again}`
+    const group = await groupWithHistory(`of-${uid}`)
+    await invite(kind, uid, [group])
+    await call('admin/revoke-invitation', { uid }, root)
+    await signIn((await invite(again, uid, [group])).code)
+    const client = await connected(uid)
+    const shown = async () => (await client.history({ group })).messages.map(({ text }) => text)
+    await eventually(shown).toContain(`${group} history`)
+  })
 })
 
 describe('a guest', () => {

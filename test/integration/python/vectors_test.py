@@ -35,7 +35,8 @@ class Vectors(unittest.TestCase):
         for kind, encoded in {
             "HELLO": packets.hello("orders", 0x0123456789AB),
             "APPEND": packets.append("p2p/ann/bob", "ann", "phone-1", 7, "héllo", order),
-            "LOOKUP": texts(["ann"]),
+            # The SDK omits the added field `withInvitations`, which is absent in the vector.
+            "LOOKUP": texts(["ann"]) + b"\0",
             "LATEST": texts(["p2p/ann/bob"]),
             "SEQUENCE": packets.sequence("orders", 100),
         }.items():

@@ -1,13 +1,13 @@
 import type { RingsetError } from '@ringset/base'
 import { settingOfYaml } from '@ringset/control/config'
 import { expect, it } from 'vitest'
-import { inFormWords } from './setting-errors.ts'
+import { forForm } from './setting-errors.ts'
 
 function refusalOf(name: string, typed: string): string {
   try {
     return settingOfYaml(name, typed).json
   } catch (error) {
-    return inFormWords(error as RingsetError).message
+    return forForm(error as RingsetError).message
   }
 }
 
@@ -15,7 +15,7 @@ it.each([
   ['limits.bodyBytes', '99GB', '"Maximum message size" must be at most 1 MiB'],
   ['limits.bodyBytes', '-5', '"Maximum message size" must be at least 64 B'],
   ['cluster.origins', 'chat.example.com', '"Allowed origins" must be a list'],
-  ['cluster.origins', '[{', 'the value of "Allowed origins" is not YAML'],
+  ['cluster.origins', '[{', '"Allowed origins" is not valid YAML'],
   ['directory.defaultGroups', '[a, {}]', 'entry 2 of "Default groups" must be text'],
   ['entry.networks', '[{zone: a}]', '`cidr` of entry 1 of "Client networks" is missing'],
   ['events.webhooks', '[{id: a, record: r1, prefixes: [1]}]', 'entry 1 of "Prefixes" must be text']

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/base'
-import { writtenValue } from '@ringset/control/config'
+import { violationsOf, writtenValue } from '@ringset/control/config'
 import { titleOfSetting } from '../setting-titles.ts'
 
 /** The labels in the form for a webhook, by field. */
@@ -9,24 +9,26 @@ const webhookLabels: Readonly<Record<string, string>> = {
   prefixes: 'Prefixes'
 }
 
-/** Rewords SETTING_INVALID with the labels and units of the console's forms. */
-export function inFormWords(error: RingsetError): RingsetError {
+type Path = readonly (string | number)[]
+
+/** Renders the broken rules of a setting with the labels and units of the console's forms. */
+export function forForm(error: RingsetError): RingsetError {
   if (error.code !== 'SETTING_INVALID') return error
-  const text = error.message
-    .replace(
-      /([\w.]+)( must be at (?:least|most) )(\d+)(?=;|$)/g,
-      (_, name, words, bound) => `${name}${words}${writtenValue(name, Number(bound))}`
-    )
-    .replace(/\b[a-z]\w*(?:\.[\w-]+|\[\d+\])+/g, path => placeOf(path) ?? path)
-  return new RingsetError(error.code, text, { remedy: 'Nothing was changed.', ...error.facts })
+  const sentences = violationsOf(error).map(({ path, text, bound }) => {
+    const limit = bound && `must be ${bound.side} ${writtenValue(path.join('.'), bound.value)}`
+    return `${placeOf(path) ?? path.join('.')} ${limit ?? text}`
+  })
+  const facts = { remedy: 'Nothing was changed.', ...error.facts }
+  return new RingsetError(error.code, sentences.join('; ') || error.message, facts)
 }
 
-/** Describes a path such as `entry.rules[0].zone`; undefined unless it leads into a setting. */
-function placeOf(path: string): string | undefined {
-  const [, field = ''] = /^events\.webhooks\[\d+\]\.(\w+)$/.exec(path) ?? []
-  const label = webhookLabels[field] ?? titleOfSetting(path)
+/** Describes a place such as the zone of a rule; undefined unless the path leads into a setting. */
+function placeOf(path: Path): string | undefined {
+  const last = path.at(-1)
+  if (last === undefined) return undefined
+  const isOfWebhook = path.length === 4 && path[0] === 'events' && path[1] === 'webhooks'
+  const label = (isOfWebhook ? webhookLabels[last] : undefined) ?? titleOfSetting(path.join('.'))
   if (label !== undefined) return `"${label}"`
-  const [, holder, key, index] = /^(.+)(?:\.([\w-]+)|\[(\d+)\])$/.exec(path) ?? []
-  const outer = holder && placeOf(holder)
-  return outer && `${key ? `\`${key}\`` : `entry ${Number(index) + 1}`} of ${outer}`
+  const outer = placeOf(path.slice(0, -1))
+  return outer && `${typeof last === 'number' ? `entry ${last + 1}` : `\`${last}\``} of ${outer}`
 }

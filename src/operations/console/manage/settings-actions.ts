@@ -5,6 +5,7 @@ import {
   forbiddenBy,
   refuseImplausible,
   settableFields,
+  settingOf,
   settingOfYaml,
   typedValue,
   valueIn,
@@ -110,7 +111,10 @@ function editList<T>(scene: Scene, name: string, edit: (all: T[]) => T[]): Promi
   return change(scene, async (operator, comment) => {
     const present = (await operator.get()).settings.find(setting => setting.name === name)
     if (present === undefined) throw new RingsetError('FEATURE_DISABLED')
-    return await operator.set({ [name]: edit(present.value as T[]) }, comment)
+    const edited = edit(present.value as T[])
+    // A refusal by the leader arrives as text, from which the form could not name its field.
+    settingOf(name, JSON.stringify(edited))
+    return await operator.set({ [name]: edited }, comment)
   })
 }
 

@@ -1396,6 +1396,8 @@ export interface TeamLink {
   readonly prefix: string
   /** As in the audit log. */
   readonly createdBy: string
+  /** True while the link does not work, because its creator may no longer invite. */
+  readonly isSuspended?: boolean | undefined
 }
 
 /** A page of team links. */
@@ -1508,6 +1510,8 @@ export interface Guest {
   readonly groups: ReadonlyArray<string>
   /** The address with which the user signs in, if the uid is opaque. */
   readonly userName?: string | undefined
+  /** True if the invitation link has expired, or its creator may no longer invite. */
+  readonly isLinkExpired?: boolean | undefined
 }
 
 /** An account whose user cannot sign in. */

@@ -40,6 +40,7 @@ const optionsAt: {
   remove: 1,
   join: 0,
   leave: 0,
+  successor: 0,
   decline: 1,
   setRole: 2,
   setOwner: 1,

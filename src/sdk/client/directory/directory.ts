@@ -67,6 +67,11 @@ export class Directory {
     return kept.profile
   }
 
+  /** Drops a cached profile, so that the next call of `profile` asks the cluster. */
+  evict(uid: string): void {
+    this.#kept.delete(uid)
+  }
+
   /** Returns the user's own profile, creating it if necessary. */
   async own(options?: CallOptions): Promise<OwnProfile> {
     return this.#learn(await this.#client.request<OwnProfile>('GET', 'profile', options))

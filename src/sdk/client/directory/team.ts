@@ -8,6 +8,8 @@ export interface TeamLink {
   readonly limit: number
   readonly used: number
   readonly expiresAtMs: number
+  /** True while the link does not work, because its creator may no longer invite. */
+  readonly isSuspended?: boolean
 }
 
 /** A personal invitation. To build the link, append `/#invitation=` and `code` to the chat URL. */
@@ -36,6 +38,8 @@ export interface Guest {
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: readonly string[]
+  /** True if the invitation link has expired, or its creator may no longer invite. */
+  readonly isLinkExpired?: boolean
 }
 
 /** The invitation of a member who has never signed in. */
@@ -44,6 +48,7 @@ export interface PendingInvitation {
   /** The address with which the user signs in, if the uid is opaque. */
   readonly userName?: string | undefined
   readonly name: string
+  /** A link is also `expired` while its creator may no longer invite. */
   readonly state: 'invited' | 'expired'
 }
 

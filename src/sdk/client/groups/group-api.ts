@@ -196,6 +196,11 @@ export interface Group {
    */
   leave(options?: CallOptions): Promise<GroupResult>
   /**
+   * Who would own the group if the user left it now. Empty if it would be dissolved. Undefined if
+   * the user is not a member, or the cluster runs release 5.0.0.
+   */
+  successor(options?: CallOptions): Promise<string | undefined>
+  /**
    * Declines these users' join requests.
    * @throws NOT_ADMIN
    */

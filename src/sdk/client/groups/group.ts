@@ -168,6 +168,14 @@ export class GroupHandle implements Group {
     return (await this.info(options)).state === 'requested' ? 'requested' : 'member'
   }
 
+  async successor(options: CallOptions = {}): Promise<string | undefined> {
+    // A server that does not know `isLeave` tries to decline no one.
+    const change = { ...blankChange, action: 'decline' } as const
+    const trial = { uids: [], added: 0, isNew: false, isLeave: true }
+    const request = { session: this.session, id: freshStream(), change, trial }
+    return (await this.#call('GROUP_CHANGE', request, options)).owner
+  }
+
   leave(options?: CallOptions): Promise<GroupResult> {
     return this.#change({ action: 'leave' }, options)
   }

@@ -2,13 +2,7 @@ import { RingsetError } from '@ringset/base'
 import { isGroup, parseSession, peerOf } from '@ringset/protocol'
 import { callable, flag, integer, invalid, oneOf, optional } from '@ringset/protocol/arguments'
 import type { Body } from '@ringset/protocol/content'
-import {
-  groupLimits,
-  isContent,
-  isThreadOnly,
-  type Message,
-  type Notice
-} from '@ringset/protocol/packets'
+import { groupLimits, isContent, type Message, type Notice } from '@ringset/protocol/packets'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
 import { forwardedContent } from '../files/copy-files.ts'
@@ -27,7 +21,7 @@ import { Items } from './items.ts'
 import type { ConversationSnapshot, LiveConversation, MessageItem } from './live-api.ts'
 import { OpenConversation, type OpenEnv } from './open-conversation.ts'
 import { RepeatedRead } from './repeated-read.ts'
-import { isItem, Timeline } from './timeline.ts'
+import { isItem, Timeline, type TimelineMessage } from './timeline.ts'
 
 interface LiveEnv extends OpenEnv {
   readonly sender: Sender
@@ -62,13 +56,14 @@ export class LiveConversations {
 
   /** Handles a message of any kind, in session order. */
   received(session: string, message: Message): void {
-    // A member who writes has read the earlier messages. No receipt is sent for that.
-    const { from: uid, msgid, header } = message
-    const isReceipt =
-      uid !== '' && isContent(message) && !isThreadOnly(message) && !header?.deferred
+    const { from: uid, msgid } = message
+    const mayHaveRead = uid !== '' && uid !== this.#env.uid() && isContent(message)
     for (const { opened } of this.#of(session)) {
+      const isOfOthers = ({ message: other }: TimelineMessage): boolean =>
+        other.msgid < msgid && other.from !== uid
+      const before = mayHaveRead && opened?.group && opened.timeline.entries.findLast(isOfOthers)
       opened?.received(message)
-      if (isReceipt) opened?.group?.receipts.add({ uid, msgid })
+      if (before) opened?.group?.receipts.wrote(uid, before.message.msgid)
     }
   }
 

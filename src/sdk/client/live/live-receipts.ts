@@ -29,6 +29,20 @@ export class LiveReceipts {
       this.all = []
       return
     }
+    this.#readAll()
+  }
+
+  /**
+   * Writing can move a member's cursor without a receipt. Only the cluster knows whether it has,
+   * and whether this user may see that.
+   * @param after the last message of another member before the new one.
+   */
+  wrote(uid: string, after: number): void {
+    const known = this.all.find(receipt => receipt.uid === uid)
+    if (this.#isFollowed && (known?.msgid ?? 0) < after) this.#readAll()
+  }
+
+  #readAll(): void {
     void this.#read.run(async () => {
       for (const receipt of await this.#group.receipts({ signal: this.#signal })) this.add(receipt)
     })

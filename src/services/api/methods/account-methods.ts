@@ -16,6 +16,7 @@ import { Creations } from '../../foundation/users/creations.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { Guests } from '../../foundation/users/guests.ts'
 import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
+import { mayStillInvite, withLinkState } from '../../foundation/users/link-sources.ts'
 import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.ts'
 import { TeamLinks } from '../../team/team-links.ts'
 import { emptyExample } from '../example.ts'
@@ -33,8 +34,15 @@ export function resolve<Request extends { readonly uid: string }>(request: Reque
   if (uid !== undefined) return { ...request, uid }
   throw new RingsetError(
     'BAD_REQUEST',
-    "a user name can contain up to 64 characters from a-z, 0-9 and . _ @ + ' = -"
+    "a user name can contain up to 64 characters from a-z, 0-9 and . _ @ + ' = -",
+    { reason: 'badName' }
   )
+}
+
+/** Undoes the unlisting of a revoked invitation. Call it before the account gets a new link. */
+export async function relist({ directory }: Call, uid: string, account: Account | undefined) {
+  if (!isRevoked(account) || (await directory.fullProfile(uid))?.state !== 'invited') return
+  await directory.update(uid, { isListed: true })
 }
 
 function requireAccounts({ config: { entry } }: Call): void {
@@ -58,13 +66,16 @@ export function linkGuard(call: Call, uid: string): AccountGuard | undefined {
 /**
  * Anyone with a new link could read the conversations of a user who has no password yet. So on the
  * chat page, only the administrator who has invited a new user may replace that user's link, unless
- * there is nothing to read. Rejects with ACCOUNT_EXISTS.
+ * there is nothing to read, or that administrator can no longer invite.
+ * Rejects with ACCOUNT_EXISTS.
  */
 export async function refuseTakeover(call: Call, uid: string, account: Account | undefined) {
   if (!call.caller.isOnChatPage) return
   const { isOfNewUser, link } = account ?? {}
   // The link that comes from a team link is known only to the person who joins.
   if (isOfNewUser && link?.creatorUid === call.caller.uid && link?.teamLink === undefined) return
+  const mayBeOrphan = isOfNewUser && link?.isReset === false && link.creatorUid !== undefined
+  if (mayBeOrphan && !(await mayStillInvite(call, { creatorUid: link.creatorUid }))) return
   if (!(await (account ? hasConversations : isTaken)(call, uid))) return
   if (link === undefined || link.isReset) throw new RingsetError('ACCOUNT_EXISTS')
   throw new RingsetError(
@@ -218,6 +229,8 @@ export const accountMethods = {
       await checkRole(call, uid, role)
       const isOfNewUser = !(await hasConversations(call, uid))
       const invitation = { name, role, isOfNewUser, ...(await issuerOf(call)) }
+      guard?.(account?.role)
+      await relist(call, uid, account)
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // Create a profile, so that other users can find this person and add them to groups.
       await call.directory.ensure(
@@ -253,6 +266,7 @@ export const accountMethods = {
       await refuseRetired(call, uid)
       const before = await accounts.get(uid)
       guard?.(before?.role)
+      await relist(call, uid, before)
       // Sign out beforehand too, so that a crash cannot leave the old sign-ins valid.
       if (before?.passwordHash) await asBackend().signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard, creatorOf(call))
@@ -303,10 +317,10 @@ export const accountMethods = {
       const deactivations = new Deactivations(call)
       const { found, hasGaps } = await readAvailable(
         page.accounts.filter(({ uid }) => call.caller.owns(uid)),
-        async account => ({
-          ...account,
-          state: (await deactivations.has(account.uid)) ? 'deactivated' : account.state
-        })
+        async account =>
+          (await deactivations.has(account.uid))
+            ? { ...account, state: 'deactivated' as const }
+            : await withLinkState(call, account)
       )
       return { ...page, accounts: found, isPartial: page.isPartial || hasGaps }
     }

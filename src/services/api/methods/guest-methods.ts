@@ -27,6 +27,7 @@ import {
   manages,
   nameLength,
   refuseTakeover,
+  relist,
   resolve,
   roleGuard
 } from './account-methods.ts'
@@ -48,7 +49,8 @@ function untilText(untilMs: number): string {
 function checkExpiry({ clock }: Call, untilMs: number): void {
   const leftMs = untilMs - clock.wallMs()
   if (untilMs === 0 || (leftMs > 0 && leftMs <= expiryMaxMs)) return
-  throw new RingsetError('BAD_REQUEST', 'the expiry time must be within the next ten years')
+  const text = 'the expiry time must be within the next ten years'
+  throw new RingsetError('BAD_REQUEST', text, { reason: 'badExpiry' })
 }
 
 /**
@@ -179,10 +181,11 @@ export const guestMethods = {
       // Whoever uses the link gets the conversations left over from a lost account.
       const mayBeLost = !caller.isOnChatPage && call.table().table?.recovery !== undefined
       const userName = (await accounts.addresses.keep(uid)) ?? uid
-      await guests.create(uid, { untilMs, invitedBy: caller.name }, mayBeLost)
+      await guests.create(uid, { groups, untilMs, invitedBy: caller.name }, mayBeLost)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await guests.ensureProfile(uid, name, preferredHandle(userName))
       await guests.addToGroups(uid, groups, by)
+      await relist(call, uid, account)
       const invitation = { name, isOfNewUser: true, ...(await issuerOf(call)) }
       return await mail({ uid, ...(await accounts.invite(uid, invitation, lifetimeMs, guard)) })
     }

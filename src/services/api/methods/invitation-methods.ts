@@ -3,6 +3,7 @@ import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { confineToGroups } from '../../foundation/users/demotion.ts'
 import { Guests } from '../../foundation/users/guests.ts'
+import { withLinkState } from '../../foundation/users/link-sources.ts'
 import { emptyExample, newUserAfter } from '../example.ts'
 import { type Methods, requireIsolation, requireScope } from '../method.ts'
 import { listPage } from '../page-token.ts'
@@ -26,7 +27,7 @@ export const invitationMethods = {
           (await new Guests(call).has(account.uid)) ||
           (await new Deactivations(call).has(account.uid))
             ? undefined
-            : account
+            : await withLinkState(call, account)
       )
       return { ...page, accounts: found, isPartial: page.isPartial || hasGaps }
     }
@@ -49,8 +50,11 @@ export const invitationMethods = {
       const isGuest = await guests.has(uid)
       if (isGuest) requireScope(call, 'groups:write', 'removing a guest')
       const { isOfNewUser } = await call.accounts.revokeInvitation(uid, linkGuard(call, uid))
+      const isUnseen = (await call.directory.fullProfile(uid))?.state === 'invited'
       // Earlier memberships, such as imported ones, do not come from the invitation.
-      if (isGuest || isOfNewUser) await confineToGroups(call, uid, [])
+      if (!isGuest && !isOfNewUser) return
+      if (isUnseen) await call.directory.update(uid, { isListed: false })
+      await confineToGroups(call, uid, [], isUnseen && isOfNewUser)
     }
   }
 } satisfies Partial<Methods>

@@ -7,6 +7,7 @@ import {
   type Account,
   accountRecords,
   type Passkey,
+  revokedLink,
   teamRecords,
   type UserRole
 } from '@ringset/protocol/records'
@@ -76,8 +77,6 @@ export interface Link {
 
 /** The record owner of the account list. */
 const listOwner = 'accounts'
-/** The link of a revoked invitation. No code matches it. */
-const revokedLink = { hash: 'revoked', expiresAtMs: 0, isReset: false }
 /** The page size of `list`. */
 const pageAccounts = 100
 

@@ -16,11 +16,14 @@ import { conversationsOf } from './known-users.ts'
 /**
  * Makes a user an ordinary member of the groups in `keeps`, and revokes access to all others. It is
  * idempotent. While a set is down it does what it can, and rejects with SET_UNAVAILABLE.
+ * @param isNewUser whether `hideWithdrawnGroups` precedes the user's first sign-in. The history is
+ *   then not cleared here, because that is final, and the user may be invited to the group again.
  */
 export async function confineToGroups(
   context: ServiceContext,
   uid: string,
-  keeps: readonly string[]
+  keeps: readonly string[],
+  isNewUser = false
 ): Promise<void> {
   let { isComplete } = await new Deactivations(context).passGroupsOn(uid)
   const postpone = (error: unknown): void => {
@@ -29,8 +32,13 @@ export async function confineToGroups(
   }
   for await (const { session, role, state } of conversationsOf(context, uid, true)) {
     const name = parseSession(session).routingKey
-    if (!keeps.includes(name)) await leaveAndClear(context, uid, session, state).catch(postpone)
-    else if (role === 'admin' || role === 'owner') {
+    if (!keeps.includes(name)) {
+      const leave = () => context.asBackend().group(name, { uid }).leave()
+      await (isNewUser
+        ? leave().catch(ignoring('GROUP_NOT_FOUND'))
+        : leaveAndClear(context, uid, session, state)
+      ).catch(postpone)
+    } else if (role === 'admin' || role === 'owner') {
       await context
         .asBackend()
         .group(name)

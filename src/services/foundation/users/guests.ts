@@ -14,7 +14,7 @@ import { readAvailable } from '../records/sets.ts'
 import { Deactivations } from './deactivations.ts'
 import { confineToGroups } from './demotion.ts'
 import { conversationsOf, isTaken } from './known-users.ts'
-import { mayStillInvite } from './link-sources.ts'
+import { hasDeadLink, mayStillInvite } from './link-sources.ts'
 
 /** The number of guests in one page of `list`. */
 const pageGuests = 50
@@ -31,6 +31,8 @@ export interface GuestView {
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: string[]
+  /** Set if the guest is invited with a link that does not work now. */
+  readonly isLinkExpired?: true
 }
 
 /** A guest's access, and who granted it. */
@@ -87,7 +89,7 @@ export class Guests {
    */
   async create(
     uid: string,
-    { untilMs, invitedBy }: Pick<GuestView, 'untilMs' | 'invitedBy'>,
+    { groups, untilMs, invitedBy }: GuestAccess,
     mayBeLost: boolean
   ): Promise<void> {
     const { accounts, records } = this.#context
@@ -97,7 +99,7 @@ export class Guests {
       return await this.setExpiry(uid, untilMs)
     }
     if (isRevoked(account) && account?.isOfNewUser) {
-      await this.demote(uid, { groups: [], untilMs, invitedBy })
+      await this.demote(uid, { groups, untilMs, invitedBy })
       return
     }
     const guest = { sinceMs: Math.floor(records.wallMs()), untilMs, invitedBy }
@@ -286,7 +288,9 @@ export class Guests {
         (await this.#groupsOf(uid)).flatMap(one => (one.isMember ? one.name : []))
       const name = profile?.name ?? ''
       const view = { uid, userName: account?.userName, name, sinceMs, untilMs, invitedBy, groups }
-      return { ...view, state: state ?? 'active' } satisfies GuestView
+      const isDead = state === 'invited' && (await hasDeadLink(this.#context, uid))
+      const link = isDead ? { isLinkExpired: true as const } : {}
+      return { ...view, ...link, state: state ?? 'active' } satisfies GuestView
     })
     return { guests: found, next, isPartial: isPartial || hasGaps }
   }

@@ -6,8 +6,10 @@
 
 import { type Account, teamRecords } from '@ringset/protocol/records'
 import { requireOpen } from '@ringset/routing-table/access'
+import type { AccountView } from '../accounts/accounts.ts'
 import { hasLostKey, type LinkCreator } from '../accounts/link-creator.ts'
 import type { ServiceContext } from '../context/context.ts'
+import { ignoreUnavailable } from '../records/sets.ts'
 
 /** @param grantsRole whether the link grants a role in the console. */
 export async function mayStillInvite(
@@ -39,4 +41,21 @@ export async function hasLinkSource(
   const { owner, id } = link.teamLink
   requireOpen(context.table().table, owner)
   return (await context.records.collection(teamRecords.link).get(owner, id)) !== undefined
+}
+
+/** Shows a link as expired while its source is not valid. */
+export async function withLinkState(
+  context: ServiceContext,
+  view: AccountView
+): Promise<AccountView> {
+  if (view.state !== 'invited' && view.state !== 'reset') return view
+  return (await hasDeadLink(context, view.uid)) ? { ...view, state: 'expired' } : view
+}
+
+/** Whether an account has a link that does not work now. False if an outage hides the answer. */
+export async function hasDeadLink(context: ServiceContext, uid: string): Promise<boolean> {
+  const account = await context.accounts.get(uid)
+  if (account?.link === undefined) return false
+  if (account.link.expiresAtMs <= context.clock.wallMs()) return true
+  return (await hasLinkSource(context, uid, account).catch(ignoreUnavailable)) === false
 }

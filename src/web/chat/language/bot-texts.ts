@@ -13,6 +13,10 @@ const english = {
   createdBy: (name: string) => `created by ${name}`,
   takenOver: (admin: string, creator: string) =>
     `taken over by ${admin}; ${creator} may still know the address`,
+  stopping: (names: string[]) =>
+    names.length === 1
+      ? `Your webhook ${names[0]} stops working.`
+      : `Your webhooks ${names.join(', ')} stop working.`,
   suspended: 'suspended: it or its creator is banned, or it is not a member',
   remove: (name: string) => `Remove the webhook ${name}`,
   removeQuestion: (name: string) => ({
@@ -33,6 +37,7 @@ const chinese: typeof english = {
   copy: '复制地址',
   createdBy: name => `由 ${name} 创建`,
   takenOver: (admin, creator) => `已由 ${admin} 接管；${creator} 可能仍知道该地址`,
+  stopping: names => `你的 Webhook（${names.join('、')}）将停止工作。`,
   suspended: '已暂停：它或其创建者已被封禁，或它已不是群成员',
   remove: name => `移除 Webhook ${name}`,
   removeQuestion: name => ({

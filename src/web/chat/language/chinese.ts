@@ -464,7 +464,7 @@ export const chinese: Texts = {
     copyLink: '复制链接',
     revokeLink: '停用链接',
     leave: '退出群组',
-    succession: '另一位成员将成为群主。如果可以接任的成员都已被封禁，群组将解散。',
+    succession: (name = '另一位成员') => `${name}将成为群主。`,
     ending: '群组将解散。',
     endingForOthers:
       '群组将对所有人解散，因为访客、机器人和已停用的用户不能成为群主。如需保留，请先添加一位正式成员。',

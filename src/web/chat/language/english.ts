@@ -505,8 +505,7 @@ export const english = {
     copyLink: 'Copy link',
     revokeLink: 'Revoke',
     leave: 'Leave group',
-    succession:
-      'Another member becomes the owner. If all who could own the group are banned, it will be dissolved.',
+    succession: (name = 'Another member') => `${name} becomes the owner.`,
     ending: 'The group will be dissolved.',
     endingForOthers:
       'The group will be dissolved for everyone, because guests, bots and deactivated users cannot own it. To keep it, add a member first.',

@@ -19,15 +19,24 @@ export interface MessageRow {
    * The delivery state of the user's own message is shown only if it differs from the next one's.
    */
   readonly marksState: boolean
+  /** In a small group, a message is `read` once any other member has read it. */
+  readonly state: MessageItem['state']
 }
 
 const seriesMs = 5 * 60_000
 
-/** @param unreadAfter the msgid after which the "New messages" divider appears */
+/**
+ * @param unreadAfter the msgid after which the "New messages" divider appears
+ * @param othersReadTo the highest receipt of the group's other members
+ */
 export function rowsOf(
   items: readonly ConversationItem[],
-  unreadAfter = Number.POSITIVE_INFINITY
+  unreadAfter = Number.POSITIVE_INFINITY,
+  othersReadTo = 0
 ): Row[] {
+  // A thread's read cursor is private.
+  const stateOf = ({ own, msgid, thread, state }: MessageItem) =>
+    own && msgid && msgid <= othersReadTo && thread?.broadcast !== false ? 'read' : state
   const rows: Row[] = []
   const firstUnread = items.find(
     item => item.kind === 'message' && !item.own && item.msgid! > unreadAfter
@@ -58,9 +67,11 @@ export function rowsOf(
       continue
     }
     const next = continues(item, after) ? after : undefined
-    const marksState = item.own && next?.state !== item.state
+    const state = stateOf(item)
+    const marksState = item.own && (next && stateOf(next)) !== state
     const startsSeries = !continues(before, item)
-    rows.push({ kind: 'message', key: item.key, item, startsSeries, endsSeries: !next, marksState })
+    const series = { startsSeries, endsSeries: !next }
+    rows.push({ kind: 'message', key: item.key, item, ...series, marksState, state })
   }
   return rows
 }

@@ -165,16 +165,22 @@ export class Notices {
     const table = env.table()
     const signal = { session, from: sender, name, ...(piece && { piece }) }
     const otherSets = new Set<string>()
+    // Only the sender's set knows whom the sender has blocked.
+    const hiddenFrom = isForwarded ? (payload.hiddenFrom ?? []) : []
     for (const member of groups.members(rows, group)) {
       this.#signals++
       if (!isPresent(member) || member.uid === sender) continue
+      if (!isForwarded && !piece && blocks(this.#term, sender, member.uid))
+        hiddenFrom.push(member.uid)
+      if (hiddenFrom.includes(member.uid)) continue
       const owner = table.owner(table.slotOf(member.uid))!.setId
       if (owner === setId) this.#addSignal(member.uid, signal)
       else if (!isForwarded) otherSets.add(owner)
     }
+    const forwarded = { ...payload, hiddenFrom: hiddenFrom.length > 0 ? hiddenFrom : undefined }
     for (const other of otherSets) {
       const to = hints.endpoint(table, other)
-      if (to !== undefined) env.send(to, packet('SIGNAL', payload, { priority: priorities.low }))
+      if (to !== undefined) env.send(to, packet('SIGNAL', forwarded, { priority: priorities.low }))
     }
   }
 

@@ -1,6 +1,12 @@
 import { groupSession } from '@ringset/protocol'
 import { blankChange, messageKinds, plainHeader } from '@ringset/protocol/packets'
-import { groupNameOwner, guestKey, keyIn, teamRecords } from '@ringset/protocol/records'
+import {
+  accountRecords,
+  groupNameOwner,
+  guestKey,
+  keyIn,
+  teamRecords
+} from '@ringset/protocol/records'
 import { far, GroupWorld, near } from '@ringset/test/support/group-world.ts'
 import { describe, expect, it } from 'vitest'
 import { permanentContent } from '../state/group-records.ts'
@@ -22,6 +28,42 @@ describe('an owner who leaves', () => {
     // The request cannot name the successor.
     expect(made.change(owner, 'leave', { uids: [bob] })).toBe('changed')
     expect(made.info('')).toMatchObject({ owner: successor, dissolved: successor === '' })
+  })
+
+  it.each([
+    [['pending', 'revoked'], cid],
+    [['revoked', 'pending'], cid],
+    [['revoked', 'pending', 'pending'], local],
+    [['revoked', 'revoked', 'revoked'], '']
+  ])('prefers an active member to the invitations %j, and is told so', (hashes, successor) => {
+    const made = new GroupWorld()
+    made.change(owner, 'create')
+    for (const [at, uid] of [bob, local, cid].entries()) {
+      made.change(owner, 'add', { uids: [uid] })
+      if (hashes[at] === undefined) continue
+      const content = permanentContent({ link: { hash: hashes[at], isReset: false } })
+      const changes = [{ key: keyIn(accountRecords.account), version: 0, content }]
+      made.get(uid, 'RECORDS_WRITE', { owner: uid, id: 1, changes })
+    }
+    const told = (uid: string) =>
+      made.get(made.name, 'GROUP_CHANGE', {
+        uid,
+        session: groupSession(made.name),
+        id: 1_000,
+        change: { ...blankChange, action: 'decline' },
+        trial: { uids: [], added: 0, isNew: false, isLeave: true }
+      }).owner
+    expect([told(owner), told(bob), told('outsider')]).toEqual([successor, owner, undefined])
+    expect(made.info('')).toMatchObject({ owner })
+    made.change(owner, 'leave')
+    expect(made.info('')).toMatchObject({ owner: successor, dissolved: successor === '' })
+  })
+
+  it('cannot hand the group to a banned member', () => {
+    const made = new GroupWorld()
+    made.change(owner, 'create', { uids: [bob] })
+    made.get(bob, 'USER_CHANGE', { uid: bob, change: 'ban', after: 0 })
+    expect(made.change(owner, 'role', { uids: [bob], role: 'owner' })).toBe('USER_DEACTIVATED')
   })
 })
 

@@ -4,6 +4,7 @@ import { type GroupChange, noOwner, type Packet, type PayloadOf } from '@ringset
 import { groupNameOwner, recordFields, teamRecords } from '@ringset/protocol/records'
 import type { UserAccess } from '@ringset/routing-table/access'
 import type { Term } from '#conversation/term.ts'
+import { invitationOf } from '#conversation/users/state/account-id.ts'
 import type { CallKind } from '#kernel/leader/set-calls.ts'
 import { callSlotOnce } from '#kernel/leader/steps.ts'
 import type { Steps, Wait } from '#kernel/leader/tasks.ts'
@@ -58,19 +59,22 @@ export function* prepareChange(
   // A guest must not become the owner either. Only the owner gets this refusal, because it reveals
   // who is a guest.
   const mayTransfer = isTransfer && (uid === owner || uid === '')
-  if (mayTransfer && (yield* isGuestMember(term, at, change.uids[0]!))) return 'FORBIDDEN'
+  const heir = mayTransfer ? yield* memberAccess(term, at, change.uids[0]!) : undefined
+  if (heir?.guest !== undefined) return 'FORBIDDEN'
+  // An owner would leave the group to somebody who cannot sign in.
+  if (uid !== '' && heir?.bannedSinceMs) return 'USER_DEACTIVATED'
   if (change.action !== 'leave') return change
   const plain = { ...change, uids: [], untilMs: 0 }
   return uid === owner ? yield* withSuccessor(term, at, plain) : plain
 }
 
 /**
- * Whether a member is a guest. Returns false if the member's set does not respond, because an
- * outage must not block an ownership transfer.
+ * A member's access state. Undefined for other users, and if the member's set does not respond,
+ * because an outage must not block an ownership transfer.
  */
-function* isGuestMember(term: Term, at: GroupRows, uid: string): Steps<boolean> {
-  if (!isPresent(at.groups.member(at.rows, at.group, uid))) return false
-  return (yield* userAccess(term, uid))?.guest !== undefined
+function* memberAccess(term: Term, at: GroupRows, uid: string): Steps<UserAccess | undefined> {
+  if (!isPresent(at.groups.member(at.rows, at.group, uid))) return undefined
+  return yield* userAccess(term, uid)
 }
 
 /**
@@ -129,9 +133,10 @@ function* nameRefusal(term: Term, name: string, caller: Creator): Steps<ErrorCod
 }
 
 /**
- * Puts the first successor who is not banned, and is not a bot or guest, into `uids`. Sets that are
- * down are skipped. If there is no successor, `untilMs` is set to the group version for which the
- * search failed.
+ * Puts the first active successor into `uids`: one who has an accepted invitation or none, and is
+ * not banned, a bot or a guest. A pending invitee is the last resort, since the group would be
+ * dissolved otherwise. Sets that are down are skipped. If there is no successor, `untilMs` is set
+ * to the group version for which the search failed.
  */
 function* withSuccessor(
   term: Term,
@@ -142,7 +147,8 @@ function* withSuccessor(
   const view = env.table()
   const { version } = at.groups.info(rows, at.group)
   const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
-  const mayOwn = new Map<string, boolean>()
+  const standings = new Map<string, 'active' | 'pending' | 'revoked' | 'barred'>()
+  let invitee: string | undefined
   const silentSets = new Set<string>()
   let batch = yield* successorsAfter(at, undefined)
   for (; batch.length > 0; batch = yield* successorsAfter(at, batch.at(-1))) {
@@ -152,19 +158,24 @@ function* withSuccessor(
       const setId = setOf(uid)
       if (machine.ownership.state(rows, slot) === 'owned') {
         const isBanned = machine.access.bannedSinceMs(rows, slot, uid) > 0
-        mayOwn.set(uid, !isBanned && !machine.access.isGuest(rows, slot, uid))
-      } else if (!mayOwn.has(uid) && !silentSets.has(setId)) {
-        const uids = candidates.filter(other => setOf(other) === setId && !mayOwn.has(other))
-        const answer = yield* ask(term, uid, 'LOOKUP', { uids })
+        const isBarred = isBanned || machine.access.isGuest(rows, slot, uid)
+        const invitation = invitationOf(machine.records, rows, { slot, owner: uid })
+        standings.set(uid, isBarred ? 'barred' : (invitation ?? 'active'))
+      } else if (!standings.has(uid) && !silentSets.has(setId)) {
+        const uids = candidates.filter(other => setOf(other) === setId && !standings.has(other))
+        const answer = yield* ask(term, uid, 'LOOKUP', { uids, withInvitations: true })
         if (answer === undefined) silentSets.add(setId)
         for (const user of answer?.users ?? []) {
-          mayOwn.set(user.uid, user.bannedSinceMs === 0 && user.guest === undefined)
+          const isBarred = user.bannedSinceMs > 0 || user.guest !== undefined
+          standings.set(user.uid, isBarred ? 'barred' : (user.invitation ?? 'active'))
         }
       }
-      if (mayOwn.get(uid)) return { ...change, uids: [uid] }
+      if (standings.get(uid) === 'active') return { ...change, uids: [uid] }
+      if (standings.get(uid) === 'pending') invitee ??= uid
     }
   }
-  return silentSets.size > 0 ? retryLater : { ...change, untilMs: version }
+  if (silentSets.size > 0) return retryLater
+  return invitee === undefined ? { ...change, untilMs: version } : { ...change, uids: [invitee] }
 }
 
 /** Returns the next candidates for group ownership, in order of succession. */

@@ -46,6 +46,15 @@ it('a blocked or removed member gets no receipts and no presence', () => {
   expect([contactsOf(world, local), contactsOf(world, cid)]).toEqual([[ann], []])
 })
 
+it('a blocked member does not see the blocker type, in any set', () => {
+  const world = worldWith()
+  for (const uid of [local, cid]) world.change(bob, p2pSession(bob, uid), { blocked: true })
+  world.post(world.leaderOf(bob), 'SIGNAL', { uid: bob, session, name: 'typing' })
+  world.pass(200)
+  const seen = [ann, local, cid].filter(uid => world.received(uid).signals.length > 0)
+  expect(seen).toEqual([ann])
+})
+
 it('the gateways of a blocked user learn when the block ends', () => {
   const world = worldWith()
   for (const blocked of [true, false]) world.change(bob, p2pSession(bob, local), { blocked })

@@ -1,5 +1,11 @@
 import type { ErrorCode } from '@ringset/base'
-import { groupLimits, type Packet, type PayloadOf, triedChange } from '@ringset/protocol/packets'
+import {
+  blankChange,
+  groupLimits,
+  type Packet,
+  type PayloadOf,
+  triedChange
+} from '@ringset/protocol/packets'
 import type { Term } from '#conversation/term.ts'
 import type { Steps } from '#kernel/leader/tasks.ts'
 import { decide } from '../state/group-rules.ts'
@@ -26,7 +32,8 @@ function* verdictOf(term: Term, request: Packet<'GROUP_CHANGE'>): Steps<Verdict>
   const unchanged = { msgid: 0, changed: false, added: 0 }
   // A new group has no state that could refuse a member.
   if (trial!.isNew) return unchanged
-  const payload = { ...request.payload, change: triedChange(request.payload) }
+  const leave = trial!.isLeave && ({ ...blankChange, action: 'leave' } as const)
+  const payload = { ...request.payload, change: leave || triedChange(request.payload) }
   // The caller's kind matters only for a creation.
   const change = yield* prepareChange(term, { ...request, payload }, 'user')
   if (typeof change === 'string') return change
@@ -34,5 +41,7 @@ function* verdictOf(term: Term, request: Packet<'GROUP_CHANGE'>): Steps<Verdict>
   const membersMax = groupLimits.members - trial!.added
   const event = decide(at, { uid, change, wallMs: env.wallMs(), membersMax })
   if (typeof event === 'string') return event
+  // An outsider's leave has no event, or only withdraws a request, and must reveal nothing.
+  if (leave) return event?.action === 'leave' ? { ...unchanged, owner: event.owner } : unchanged
   return { ...unchanged, added: event?.action === 'add' ? event.uids.length : 0 }
 }

@@ -4,6 +4,7 @@ import { type Message, messageBytes, type PayloadOf } from '@ringset/protocol/pa
 import { probePrefix, profileKey } from '@ringset/protocol/records'
 import type { Host } from '#conversation/host.ts'
 import { isInArchive, readOneArchived } from '#conversation/retention/leader/archived-messages.ts'
+import { invitationOf } from '#conversation/users/state/account-id.ts'
 import type { RouterLimits } from '#kernel/limits.ts'
 import { readMessage } from '#kernel/state/sessions/timelines.ts'
 import type { MessageView } from '../state/message-view.ts'
@@ -80,7 +81,9 @@ export function findAddRefusals(
 function isKnown({ env, machine, rows }: Host, uid: string): boolean {
   if (uid.startsWith(probePrefix)) return true
   const owner = { slot: env.table().slotOf(uid), owner: uid }
-  return machine.records.get(rows, owner, profileKey) !== undefined
+  if (machine.records.get(rows, owner, profileKey) === undefined) return false
+  // The profile remains after a revocation, so that old messages still show the name.
+  return invitationOf(machine.records, rows, owner) !== 'revoked'
 }
 
 function mayAdd(host: Host, by: string, uid: string, isCall: boolean): boolean {

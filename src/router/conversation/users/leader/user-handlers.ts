@@ -6,7 +6,7 @@ import type { Term } from '#conversation/term.ts'
 import { isRolledBack } from '#kernel/leader/fence/rolled-back.ts'
 import { atAllUsers, atKey, atSlot, atUser, slotOf } from '#kernel/leader/requests/admit.ts'
 import type { HandlerTable, Verdict, WriteCommand } from '#kernel/leader/requests/handler.ts'
-import { accountIdOf } from '../state/account-id.ts'
+import { accountIdOf, invitationOf } from '../state/account-id.ts'
 import type { Registration } from '../state/presence.ts'
 import { userCommands } from '../state/user-commands.ts'
 import { Contacts } from './contacts.ts'
@@ -68,7 +68,7 @@ export function userHandlers(term: Ports) {
     },
     LOOKUP: {
       admit: request => atAllUsers(term, request, request.payload.uids),
-      read: ({ payload }) => lookUp(term, payload.uids)
+      read: ({ payload }) => lookUp(term, payload)
     },
     CONTACTS: {
       admit(request) {
@@ -160,7 +160,10 @@ function endSignIns({ slot, slotEpoch, payload }: Packet<'END_SIGN_INS'>): Write
   }
 }
 
-function lookUp(term: Ports, uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {
+function lookUp(
+  term: Ports,
+  { uids, withInvitations }: PayloadOf<'LOOKUP'>
+): PayloadOf<'LOOKUP_OK'> {
   const { env, machine, rows } = term
   const users = uids.map(uid => {
     const slot = slotOf(term, uid)
@@ -176,6 +179,9 @@ function lookUp(term: Ports, uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {
       changes: machine.access.changes(rows, slot, uid),
       guest: access.guest,
       isTenantBan: access.isTenantBan || undefined,
+      ...(withInvitations && {
+        invitation: invitationOf(machine.records, rows, { slot, owner: uid })
+      }),
       ...(uids.length === 1 && {
         endedSignIns: access.endedSignIns?.slice(),
         accountId: accountIdOf(machine.records, rows, { slot, owner: uid }),

@@ -48,7 +48,7 @@ export class Upload {
   readonly details: MediaDetails
   /** Whether a photo is sent as the original file, with its metadata. */
   readonly isOriginal?: boolean | undefined
-  /** Whether it is from another tab or an earlier page load. Its file is empty without the bytes. */
+  /** Whether it is from another tab or an earlier page load. Its file may then be empty. */
   readonly isRestored?: boolean
   readonly sentBytes = signal(0)
   readonly thumbnail = signal<Blob | undefined>(undefined)

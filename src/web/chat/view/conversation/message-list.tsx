@@ -29,7 +29,10 @@ export function MessageList({ chat, open }: ConversationProps) {
   // Separate signals, so that other changes to the conversation do not rebuild the rows.
   const items = useComputed(() => open.snapshot.value.items)
   const unreadAfter = useComputed(() => open.snapshot.value.unreadAfter)
-  const rows = useComputed(() => rowsOf(items.value, unreadAfter.value)).value
+  const readTo = useComputed(() =>
+    Math.max(0, ...open.snapshot.value.receipts.map(({ msgid }) => msgid))
+  )
+  const rows = useComputed(() => rowsOf(items.value, unreadAfter.value, readTo.value)).value
   const { loaded, hasOlder, hasNewer, error, typing, isStored } = open.snapshot.value
   const { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply } = useScrolling(
     { chat, open },

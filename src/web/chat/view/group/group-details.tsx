@@ -1,11 +1,12 @@
 import { useSignal } from '@preact/signals'
-import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client'
+import { Bots, type Group, type GroupInfo, type GroupMember } from '@ringset/sdk/client'
 import { useEffect, useRef } from 'preact/hooks'
 import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { isGuest, labelOf, loadNames, profileOf, searchedNames } from '../../model/people/names.ts'
 import { bestMatches } from '../../text/completion.ts'
+import { isolated } from '../../text/event-text.ts'
 import { WebhooksDialog } from '../bots/webhooks.tsx'
 import { copyText } from '../clipboard.ts'
 import { blockItem } from '../conversation/conversation-menu.tsx'
@@ -26,8 +27,6 @@ const shownStep = 50
 const unsearchedMax = 10
 /** The maximum number of results that the directory returns for one search. */
 const searchedMax = 100
-/** The number of members among whom the page looks for the owner's successor. */
-const successorsChecked = 500
 const hourMs = 3_600_000
 
 interface PartProps {
@@ -132,6 +131,15 @@ function Members({ open, ...parts }: PartProps & ConversationProps) {
   if (name !== '') loadNames(members.map(({ uid }) => uid))
   const hasMore = useMemberSearch(parts.chat, open, name, searchedMax)
   const found = name === '' ? members : bestMatches(members, ({ uid }) => searchedNames(uid), name)
+  const shown = found.slice(0, shownCount.value)
+  // The roles on offer depend on each member's state, which may have changed since it was cached.
+  useEffect(() => {
+    const { people } = parts.chat
+    for (const { uid } of parts.info.role === 'owner' ? shown : []) {
+      people.directory.evict(uid)
+      void people.load(uid)
+    }
+  }, [shown.map(({ uid }) => uid).join()])
   return (
     <section aria-label={t.group.members}>
       <h3>
@@ -148,7 +156,7 @@ function Members({ open, ...parts }: PartProps & ConversationProps) {
         />
       )}
       <ul>
-        {found.slice(0, shownCount.value).map(member => {
+        {shown.map(member => {
           const { uid, role, mutedUntilMs } = member
           const isOwn = uid === parts.chat.uid
           const notes = [
@@ -192,6 +200,8 @@ function actionsFor(member: GroupMember, { chat, group, info }: PartProps): Menu
   const { uid, role } = member
   const isOwner = info.role === 'owner'
   const outranks = isOwner || (info.role === 'admin' && role === 'member')
+  const { isBot, isGuest, state } = profileOf(uid) ?? {}
+  const mayAdminister = !isGuest && state !== 'deactivated'
   const isMuted = member.mutedUntilMs > Date.now()
   const mute = (label: string, run: () => unknown) => ({ label, icon: icons.MutedIcon, run })
   const mutes = isMuted
@@ -206,13 +216,14 @@ function actionsFor(member: GroupMember, { chat, group, info }: PartProps): Menu
       icon: icons.MessageIcon,
       run: () => goTo({ kind: 'user', name: uid })
     },
-    isOwner && {
-      label: role === 'admin' ? t.group.makeMember : t.group.makeAdmin,
-      icon: icons.ShieldIcon,
-      run: () => group.setRole([uid], role === 'admin' ? 'member' : 'admin')
-    },
     isOwner &&
-      !(profileOf(uid)?.isBot ?? profileOf(uid)?.isGuest) && {
+      (role === 'admin' || mayAdminister) && {
+        label: role === 'admin' ? t.group.makeMember : t.group.makeAdmin,
+        icon: icons.ShieldIcon,
+        run: () => group.setRole([uid], role === 'admin' ? 'member' : 'admin')
+      },
+    isOwner &&
+      !(isBot || isGuest || state) && {
         label: t.group.makeOwner,
         icon: icons.ForwardIcon,
         run: () => confirmAction(t.group.newOwnerQuestion(labelOf(uid)), () => group.setOwner(uid))
@@ -277,25 +288,33 @@ function InvitationLink({ chat: { notices }, group, info }: PartProps) {
   )
 }
 
-/** Whether a member can inherit the group. Guests, bots and deactivated users cannot. */
-async function hasSuccessor({ people, uid: own }: Chat, group: Group): Promise<boolean> {
-  for (const { uid } of await group.members({ limit: successorsChecked })) {
-    if (uid === own) continue
-    const profile = await people.directory.profile(uid)
-    if (!profile?.isGuest && !profile?.isBot && profile?.state !== 'deactivated') return true
-  }
-  return false
+/** Asks the cluster who inherits the group, and which webhooks stop. */
+async function consequencesOfLeaving({ chat, group, info }: PartProps): Promise<string> {
+  const [successor, webhooks] = await Promise.all([
+    info.role === 'owner' ? group.successor() : undefined,
+    info.role === 'member' ? [] : new Bots(chat.client).webhooks(group.name).catch(() => [])
+  ])
+  if (successor === '') return info.memberCount === 1 ? t.group.ending : t.group.endingForOthers
+  const profile = successor && (await chat.people.directory.profile(successor).catch(() => {}))
+  if (profile) chat.people.learn(profile)
+  const heir = successor ? isolated(labelOf(successor)) : undefined
+  const stopping = webhooks
+    .filter(({ isActive, createdBy, managedBy = createdBy }) => isActive && managedBy === createdBy)
+    .filter(({ createdBy }) => createdBy === chat.uid)
+    .map(({ name }) => isolated(name))
+  return [
+    info.role === 'owner' && t.group.succession(heir),
+    stopping.length > 0 && botTexts().stopping(stopping)
+  ]
+    .filter(Boolean)
+    .join(' ')
 }
 
-function Endings({ chat, group, info }: PartProps) {
+function Endings(parts: PartProps) {
+  const { chat, group, info } = parts
   const isOwner = info.role === 'owner'
-  const consequence = async (): Promise<string> => {
-    if (!isOwner) return ''
-    if (info.memberCount === 1) return t.group.ending
-    return (await hasSuccessor(chat, group)) ? t.group.succession : t.group.endingForOthers
-  }
   const leave = async (): Promise<void> =>
-    confirmAction(t.group.leaveQuestion(await consequence()), () => group.leave())
+    confirmAction(t.group.leaveQuestion(await consequencesOfLeaving(parts)), () => group.leave())
   return (
     <div class="buttons endings">
       <button type="button" class="secondary danger" onClick={() => chat.notices.attempt(leave)}>

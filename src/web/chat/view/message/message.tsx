@@ -52,13 +52,22 @@ export function Message(props: MessageProps) {
   const { row, open, isNewestOwn, isNewest } = props
   return useMemo(
     () => <Item {...props} />,
-    [row.item, row.startsSeries, row.endsSeries, row.marksState, open, isNewestOwn, isNewest]
+    [
+      row.item,
+      row.state,
+      row.startsSeries,
+      row.endsSeries,
+      row.marksState,
+      open,
+      isNewestOwn,
+      isNewest
+    ]
   )
 }
 
 function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
-  const { item, startsSeries, endsSeries, marksState } = row
-  const { own, from, state } = item
+  const { item, startsSeries, endsSeries, marksState, state } = row
+  const { own, from } = item
   const hasSender = !own && open?.peer === undefined
   const isHidden = hasSender && chat.contacts.blocked.value.has(from)
   const placeholder = isHidden ? t.message.fromBlocked : placeholderOf(item)
@@ -277,7 +286,7 @@ function Meta({
   isNewestOwn,
   hasTime
 }: Pick<MessageProps, 'row' | 'open' | 'isNewestOwn'> & { readonly hasTime: boolean }) {
-  const { item, endsSeries } = row
+  const { item, endsSeries, state } = row
   const isEdited = item.editedAtMs !== undefined && !item.recalled
   const hasState = endsSeries && item.own && !item.recalled
   if (!hasTime && !hasState && !isEdited && !item.pinned) return null
@@ -285,7 +294,6 @@ function Meta({
   const hasReaders = isNewestOwn && item.thread?.broadcast !== false
   const receipts = (hasReaders && open?.snapshot.value.receipts) || []
   const readers = receipts.filter(({ msgid }) => msgid >= (item.msgid ?? Number.POSITIVE_INFINITY))
-  const state = readers.length > 0 ? 'read' : item.state
   return (
     <p class="meta">
       {item.pinned && (

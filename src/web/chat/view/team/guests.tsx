@@ -23,6 +23,9 @@ import {
   useSubmit
 } from './outcomes.tsx'
 
+/** The cluster's limit on the time until a guest's access expires. */
+const expiryMaxMs = 3_650 * 86_400_000
+
 interface Props {
   readonly chat: Chat
 }
@@ -81,6 +84,7 @@ export function GuestsDialog({ chat }: Props) {
 function accessOf(values: FormData, guest?: Guest) {
   const lastDay = `${values.get('lastDay')}`
   const untilMs = lastDay === lastDayOf(guest) ? undefined : endOfDay(lastDay)
+  if (untilMs && untilMs > Date.now() + expiryMaxMs) throw new PageError(teamTexts().badExpiry)
   return { groups: values.getAll('groups').map(String), untilMs }
 }
 
@@ -238,6 +242,7 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
   const lastDay = new Date(untilMs - 1).toLocaleDateString(locale.value, { dateStyle: 'medium' })
   const facts = [
     state !== 'active' && texts.states[state],
+    guest.isLinkExpired && teamTexts().linkExpired,
     untilMs === 0 ? texts.endless : texts.until(lastDay),
     groups.map(group => isolated(chat.groups.titleOf(group))).join(', ')
   ]
@@ -267,7 +272,9 @@ function GuestItem({ chat, guest, onChange }: Changing & { readonly guest: Guest
         {button(texts.promote, () => confirmAction(texts.promoteQuestion(isolated(name)), promote))}
         {state === 'invited' &&
           groups.length > 0 &&
-          button(newLink, () => notices.attempt(() => invite(chat, userName, { groups })))}
+          button(newLink, () =>
+            notices.attempt(() => invite(chat, userName, { groups }).then(onChange))
+          )}
         {state === 'invited' &&
           button(revokeVerb, () => confirmAction(revokeQuestion(isolated(name)), revoke))}
       </div>

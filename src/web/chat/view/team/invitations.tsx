@@ -231,10 +231,16 @@ function TeamLinks({ team }: { readonly team: Team }) {
           link={linkOf(`team=${created.value.code}`)}
         />
       )}
-      {listed.value?.links.map(({ id, used, limit, expiresAtMs }) => (
+      {listed.value?.links.map(({ id, used, limit, expiresAtMs, isSuspended }) => (
         <div key={id} class="team-row">
           <p>
-            {texts.linkState(used, limit, new Date(expiresAtMs).toLocaleDateString(locale.value))}
+            {isSuspended
+              ? texts.linkSuspended
+              : texts.linkState(
+                  used,
+                  limit,
+                  new Date(expiresAtMs).toLocaleDateString(locale.value)
+                )}
           </p>
           <button
             type="button"

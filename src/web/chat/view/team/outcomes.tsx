@@ -14,14 +14,15 @@ import './team.css'
 export const invitations = signal(0)
 
 export function reasonOf(error: unknown, taken: string): string {
-  const { badName, forbidden, guestExpired, isGuest } = teamTexts()
+  const { badExpiry, badName, forbidden, guestExpired, isGuest } = teamTexts()
   const { code, facts } = error as RingsetError
   if (facts?.reason === 'isGuest') return isGuest
   if (facts?.reason === 'guestExpired') return guestExpired
+  if (facts?.reason === 'badExpiry') return badExpiry
+  if (facts?.reason === 'badName') return badName
   const known: Record<string, string> = {
     ACCOUNT_EXISTS: taken,
     BAD_UID: badName,
-    BAD_REQUEST: badName,
     FORBIDDEN: forbidden
   }
   return known[code] ?? explanation(error)

@@ -91,7 +91,10 @@ export function NameDialog({ chat }: Props) {
     <FormDialog
       title={t.team.rename}
       action={t.common.save}
-      onSubmit={({ name = '' }) => nameTeam(chat, name.trim(), false)}
+      onSubmit={({ name = '' }) => {
+        if (name.trim() === '') throw new PageError(teamTexts().blankName)
+        return nameTeam(chat, name.trim(), false)
+      }}
     >
       <TextField
         label={t.common.name}
