@@ -1,6 +1,7 @@
 /*
  * Leaves out of the browser build what the client shares with the servers, but does not use.
  * Bundlers cannot do that, because the error codes and the packet kinds are each one table.
+ * It also moves the client's extras into a chunk that is fetched on first use.
  */
 
 import { globSync, readFileSync } from 'node:fs'
@@ -96,7 +97,10 @@ const rewrites: [RegExp, (source: string) => string][] = [
 
 export const browserSubset: Plugin = {
   name: 'browser-subset',
-  setup({ onLoad }) {
+  setup({ onLoad, onResolve }) {
+    onResolve({ filter: /\/extras-source\.ts$/ }, () => ({
+      path: join(root, 'src/sdk/client/browser/extras-source.ts')
+    }))
     for (const [filter, rewrite] of rewrites) {
       onLoad({ filter }, ({ path }) => ({
         contents: rewrite(readFileSync(path, 'utf8')),

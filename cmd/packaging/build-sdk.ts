@@ -117,10 +117,17 @@ async function buildForBrowsers(folder: string): Promise<string[]> {
     outdir: folder,
     platform: 'browser',
     target: 'es2023',
-    plugins: [browserSubset]
+    plugins: [browserSubset, withDirectImports]
   }
   return [
-    ...(await bundle({ ...common, entryPoints: { browser, calls }, format: 'esm' })),
+    ...(await bundle({
+      ...common,
+      entryPoints: { browser },
+      format: 'esm',
+      splitting: true,
+      chunkNames: 'browser-[name]-[hash]'
+    })),
+    ...(await bundle({ ...common, entryPoints: { calls }, format: 'esm' })),
     ...(await bundle({
       ...common,
       entryPoints: { calls },

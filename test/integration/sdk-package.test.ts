@@ -183,7 +183,10 @@ it('a page that each tool has bundled uses each transport', async () => {
     const output = `page-${tool}.js`
     await bundlers[tool]({ folder, source: 'page.js', output, platform: 'browser', format: 'esm' })
     const page = await pages.open(profile)
-    await page.addScriptTag({ path: join(folder, output), type: 'module' })
+    await page.route(/\.js$/, route =>
+      route.fulfill({ path: join(folder, new URL(route.request().url()).pathname) })
+    )
+    await page.addScriptTag({ url: `/${output}`, type: 'module' })
     await page.waitForFunction('globalThis.sendByEach !== undefined')
     const given = JSON.stringify([cluster.token('ann'), waysOf('browser')])
     expect(await page.evaluate(`sendByEach(...${given})`), tool).toEqual(['ws', 'polling'])

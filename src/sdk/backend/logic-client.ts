@@ -20,6 +20,7 @@ import { slotTotal, type Tenant } from '@ringset/routing-table'
 import type { ConversationId, History, Sent } from '../client/api.ts'
 import { callOptions, sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'
+import { readHistory } from '../client/conversations/read-history.ts'
 import { exchangeRetention } from '../client/conversations/retention.ts'
 import { orAsVisitor, type ReadResults, searchMessages } from '../client/conversations/search.ts'
 import type { Group } from '../client/groups/group-api.ts'
@@ -33,7 +34,6 @@ import type {
   SearchRange,
   StorageUsage
 } from '../client/message-api.ts'
-import { readHistory } from '../client/receiving/received-message.ts'
 import type { RoomSent } from '../client/rooms/room-api.ts'
 import { roomName } from '../client/rooms/room-arguments.ts'
 import { duplicateOf } from '../client/sending/duplicate.ts'

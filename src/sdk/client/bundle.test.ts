@@ -2,17 +2,21 @@ import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { errorCodes } from '@ringset/base'
 import { clientErrorCodes, requestsWith } from '@ringset/protocol/packets'
-import { applicationScript } from '@ringset/test/support/application-bundle.ts'
+import {
+  applicationChunks,
+  applicationScript,
+  firstDownload,
+  firstDownloadBytes
+} from '@ringset/test/support/application-bundle.ts'
 import { expect, it } from 'vitest'
 
-const maxBytes = 101_000
-
 it('an application that connects, sends and shows an inbox is small', async () => {
-  const script = await applicationScript(`import { connect } from 'ringset/client'
+  const chunks = await applicationChunks(`import { connect } from 'ringset/client'
     const client = await connect({ user: 'ann' })
     await client.send({ to: 'bob' }, 'hello')
     await client.inbox().open()`)
-  expect(gzipSync(script).length).toBeLessThan(maxBytes)
+  const sizes = firstDownload(chunks).map(name => gzipSync(chunks.get(name)!).length)
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(firstDownloadBytes)
 })
 
 it('errors in a browser keep their meaning, and `errorCodes` has the remedies', async () => {

@@ -3,7 +3,7 @@ import { deviceClasses, groupSession, p2pSession } from '@ringset/protocol'
 import * as rules from '@ringset/protocol/arguments'
 import { encodeBody, sentTypes } from '@ringset/protocol/content'
 import { groupLimits, hardLimits, type PayloadOf } from '@ringset/protocol/packets'
-import type { ClientOptions, TokenSource } from './api.ts'
+import type { ClientOptions, HttpMethod, TokenSource } from './api.ts'
 import type { Platform } from './platform.ts'
 import { roomName } from './rooms/room-arguments.ts'
 import { logRule } from './safe-log.ts'
@@ -204,3 +204,10 @@ export function signalArguments(uid: string, to: unknown, name: unknown): Payloa
     name: text(hardLimits.signalNameBytes)(name, 'sendSignal.name')
   }
 }
+
+/**
+ * Whether a name is an HTTP method. `Client.request` treats these as requests to the entry point,
+ * so no handler has such a name.
+ */
+export const isHttpMethod = (name: string): name is HttpMethod =>
+  ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'].includes(name)

@@ -24,7 +24,7 @@ export interface EventSources {
   readonly presence: Presence
   readonly live: LiveConversations
   readonly threads: ThreadList
-  readonly store: MessageStore
+  store(): MessageStore | undefined
   readonly call: Call
   readonly start: Pick<DeviceStart, 'takeEarlyReset'>
   uid(): string
@@ -112,7 +112,7 @@ export function dispatch(
   isFormer = false
 ): void {
   const { events, conversations, live } = sources
-  if (!isFormer) sources.store.received(session, message)
+  if (!isFormer) sources.store()?.received(session, message)
   if (isMissedRange(message)) {
     events.emit('gap', { session, first: lastBefore(message) + 1, last: message.msgid })
     return

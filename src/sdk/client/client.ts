@@ -1,4 +1,5 @@
 import { type Clock, Prng, RingsetError } from '@ringset/base'
+import { pause } from '@ringset/base/async'
 import { flag, integer } from '@ringset/protocol/arguments'
 import type { PayloadOf } from '@ringset/protocol/packets'
 import type * as api from './api.ts'
@@ -8,6 +9,7 @@ import {
   callOptions,
   clientOptions,
   historyRange,
+  isHttpMethod,
   sendArguments,
   sessionOf,
   signalArguments,
@@ -19,12 +21,7 @@ import { dispatch, type EventSources, listen } from './client-events.ts'
 import { AddressBook } from './connection/address-book.ts'
 import { EntryApi } from './connection/entry-api.ts'
 import { isRevocation, replacedBy } from './connection/final-errors.ts'
-import {
-  type Attempt,
-  AttemptWindow,
-  isHttpMethod,
-  requestHandler
-} from './connection/handler-requests.ts'
+import type { Attempt, AttemptWindow } from './connection/handler-requests.ts'
 import { Outage } from './connection/outage.ts'
 import { RelayChoice } from './connection/relay-choice.ts'
 import { SignIn } from './connection/sign-in.ts'
@@ -38,6 +35,7 @@ import { ThreadList } from './conversations/thread-list.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
 import { ShownGroups } from './groups/shown-groups.ts'
+import { inOrder, loadedExtras, withExtras } from './lazy.ts'
 import type { InboxOptions, LiveInbox } from './live/inbox-api.ts'
 import { LiveConversations } from './live/live-conversation.ts'
 import { InboxView } from './live/live-inbox.ts'
@@ -45,14 +43,14 @@ import type { InboxEnv } from './live/open-inbox.ts'
 import type { DeviceEnv, Network, Platform } from './platform.ts'
 import { onAbort, unlessAborted, withTimeout } from './promises.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
-import { readHistory } from './receiving/received-message.ts'
 import { Receiver } from './receiving/receiver.ts'
 import type { Room } from './rooms/room-api.ts'
 import { Rooms } from './rooms/rooms.ts'
 import { Sender, sendAll } from './sending/sender.ts'
 import { storedUnsentIds } from './sending/unsent.ts'
 import { Device, DeviceStart } from './store/device.ts'
-import { MessageStore } from './store/message-store.ts'
+import type { MessageStore } from './store/message-store.ts'
+import { NoMessageStore } from './store/no-message-store.ts'
 import { SavedState } from './store/saved-state.ts'
 import type { ClientStore } from './store/store.ts'
 import { StoreGuard } from './store/store-guard.ts'
@@ -63,6 +61,9 @@ const expiryIntervalMs = 1_000
 
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
 const storeTimeoutMs = 200
+
+/** The delay before a client that is connecting fetches the extras again. */
+const refetchMs = 2_000
 
 /** The state of the core as the application sees it. */
 const shownStates: Readonly<Record<ClientState, api.ConnectionState>> = {
@@ -80,7 +81,6 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   protected readonly parts: ConversationParts
   readonly #options: CheckedOptions
   readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
-  readonly #handlerWindow = new AttemptWindow()
   readonly #random = new Prng(crypto.getRandomValues(new Uint32Array(1))[0]!)
   readonly #place: DeviceEnv
   readonly #network: Network
@@ -95,7 +95,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   readonly #receiver: Receiver
   readonly #events: Emitter<api.ClientEvents>
   readonly #conversations: Conversations
-  readonly #store: MessageStore
+  readonly #noStore: NoMessageStore
   readonly #start: DeviceStart
   readonly #presence: Presence
   readonly #sources: EventSources
@@ -108,6 +108,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     log: () => this.#options.log
   })
   readonly #shown = new ShownGroups(() => this.#options.passive && this.#core?.shownChanged())
+  #store: MessageStore | undefined
+  #handlerWindow: AttemptWindow | undefined
   #expiryDueMs = 0
   #core: ClientCore | undefined
   #heartbeatTimer: ReturnType<typeof setTimeout> | undefined
@@ -173,7 +175,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       shown: options.passive ? this.#shown : undefined,
       newestMsgid: session => this.#receiver.inbox.newestMsgid(session)
     })
-    this.#store = this.#newStore()
+    this.#noStore = new NoMessageStore(saved, this.#network, this.#events)
+    this.#createStore()
     this.#start = new DeviceStart({
       device: this.#device,
       receiver: this.#receiver,
@@ -321,7 +324,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   ): Promise<api.History> {
     const session = sessionOf(this.uid, to, 'history.to')
     const read: ReadPage = (from, limit) => this.#call('HISTORY', { session, from, limit }, options)
-    return await readHistory(session, read, historyRange(range))
+    const checked = historyRange(range)
+    return await withExtras(({ readHistory }) => readHistory(session, read, checked), options)
   }
 
   async conversations(
@@ -334,7 +338,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   inbox(options: InboxOptions = {}): LiveInbox {
     const env: InboxEnv = {
       list: (range, call) => this.#list(range, call),
-      stored: async () => (this.#store.isEnabled ? (await this.stored()).conversations : []),
+      stored: async () => (this.#keepsMessages ? (await this.stored()).conversations : []),
       watch: watcher => {
         const stops = [this.#conversations.watch(watcher), this.#receiver.add(() => {})]
         return () => {
@@ -349,7 +353,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   async stored(): Promise<api.StoredState> {
     await this.#openForReading()
     this.#expire()
-    return await this.#store.state()
+    return await this.#anyStore.state()
   }
 
   markRead(to: api.ConversationId, msgid: number): void {
@@ -387,11 +391,15 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       const answer = this.#signIn.request<T>(name, data as string, options)
       return await unlessAborted(answer, options.signal)
     }
-    const attempt: Attempt = request =>
-      this.#handlerWindow.run(request, options.signal, sent =>
-        this.#call('REQUEST', sent, { signal: options.signal, timeoutMs: sent.timeoutMs })
-      )
-    return (await requestHandler(attempt, name, data, options)) as T
+    const answer = withExtras(({ AttemptWindow, requestHandler }) => {
+      this.#handlerWindow ??= new AttemptWindow()
+      const attempt: Attempt = request =>
+        this.#handlerWindow!.run(request, options.signal, sent =>
+          this.#call('REQUEST', sent, { signal: options.signal, timeoutMs: sent.timeoutMs })
+        )
+      return requestHandler(attempt, name, data, options)
+    }, options)
+    return (await answer) as T
   }
 
   async close(): Promise<void> {
@@ -423,7 +431,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       // Messages that were sent before `connect` also have deadlines.
       const { outbox } = this.#sender
       outbox.tick(nowMs)
-      if (this.#restored && this.#store.isEnabled) this.#tickStore(nowMs)
+      if (this.#restored && this.#store?.isEnabled) this.#tickStore(nowMs)
       else if (outbox.unacked + outbox.queued === 0) clientTicker.remove(this)
       return
     }
@@ -438,7 +446,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
 
   #tickStore(nowMs: number): void {
     if (nowMs >= this.#expiryDueMs) this.#expire()
-    this.#store.tick(this.#core?.state === 'connected' && !this.#device.starting)
+    this.#store?.tick(this.#core?.state === 'connected' && !this.#device.starting)
     this.#saved?.tick(nowMs)
   }
 
@@ -446,14 +454,14 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   #expire(): void {
     const wallMs = this.#clock.wallMs()
     this.#expiryDueMs = this.#clock.nowMs() + expiryIntervalMs
-    this.#store.expire(wallMs)
+    this.#store?.expire(wallMs)
     if (this.#core?.state === 'connected') return
     this.#conversations.expire(wallMs)
     this.parts.live.expire(wallMs)
   }
 
   #eraseAfterRevocation(): void {
-    this.#store.erase()
+    this.#anyStore.erase()
     const erased = this.#saved?.erase(this.#guard.isRevocable, this.#place.database)
     erased?.catch(error => this.#onStoreError(error))
   }
@@ -464,10 +472,30 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return new SavedState(store, { clock: this.#clock, isOptional, onError, admit })
   }
 
-  #newStore(): MessageStore {
-    return new MessageStore({
+  get #keepsMessages(): boolean {
+    return this.#options.messageStoreBytes > 0 && this.#saved !== undefined
+  }
+
+  get #anyStore(): MessageStore | NoMessageStore {
+    return this.#store ?? this.#noStore
+  }
+
+  /** Whether the message store is still to be created, because it is among the extras. */
+  get #awaitsStore(): boolean {
+    return this.#keepsMessages && !this.#store && !this.#closeError
+  }
+
+  /** Rejects with UNREACHABLE. */
+  async #fetchStore(): Promise<void> {
+    await withExtras(() => this.#createStore())
+  }
+
+  #createStore(): void {
+    const extras = loadedExtras()
+    if (!extras || !this.#awaitsStore) return
+    this.#store = new extras.MessageStore({
       limitBytes: this.#options.messageStoreBytes,
-      saved: this.#saved,
+      saved: this.#saved!,
       place: this.#place,
       clock: this.#clock,
       events: this.#events,
@@ -480,11 +508,17 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
 
   #newParts(): ConversationParts {
     const parts = { sender: this.#sender, conversations: this.#conversations }
+    const store = (): MessageStore | undefined => {
+      this.#createStore()
+      return this.#store
+    }
     const live = new LiveConversations({
       ...parts,
       client: this,
       unsent: this.#sender.items,
-      store: this.#store.isEnabled ? this.#store : undefined,
+      get store() {
+        return store()
+      },
       uid: () => this.uid,
       deviceId: () => this.deviceId,
       call: async (kind, request, options) => {
@@ -508,7 +542,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       conversations: this.#conversations,
       presence: this.#presence,
       live: this.parts.live,
-      store: this.#store,
+      store: () => this.#store,
       threads: new ThreadList(this.parts.call, () => this.uid, this.#events),
       uid: () => this.uid,
       call: this.parts.call,
@@ -530,7 +564,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   /** @param reason the error to report; undefined if the application called `forget` itself. */
   async #signOut(reason?: RingsetError): Promise<void> {
     void this.#receiver.close(reason)
-    this.#store.erase()
+    this.#anyStore.erase()
     this.#end(new RingsetError('SIGNED_OUT'), reason)
     const ended = this.#signIn.end()
     await this.#saved?.clear()
@@ -549,9 +583,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
 
   /** Opens the store. If `connect` has been called, store errors are reported there instead. */
   async #openForReading(): Promise<void> {
+    if (this.#awaitsStore) await this.#fetchStore()
     if (this.#closeError) return
     this.#restored ??= this.#restore()
-    await Promise.race([this.#restored, this.#store.ready]).catch(error => {
+    await Promise.race([this.#restored, this.#anyStore.ready]).catch(error => {
       if (!this.#firstConnection) throw error
     })
   }
@@ -560,11 +595,17 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const values = (await this.#saved?.load()) ?? new Map<string, string>()
     if (this.#saved !== undefined) this.#signIn.restore(values, this.#saved)
     const progress = await this.#device.start(values, this.uid)
+    while (this.#awaitsStore) {
+      await this.#fetchStore().catch(async error => {
+        if (!this.#closeError) this.#setStatus('connecting', error)
+        await pause(refetchMs)
+      })
+    }
     if (this.#closeError) throw this.#closeError
     this.#receiver.start(progress)
     this.#sender.restore(values)
     this.#conversations.restore(values)
-    this.#store.restore(values, this.#device.starting)
+    this.#anyStore.restore(values, this.#device.starting)
     this.#expire()
     clientTicker.add(this)
   }
@@ -674,7 +715,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     // Before the first sign-in, a request cannot name its user.
     if (!this.#core || (payload as { uid?: string }).uid === '')
       throw new RingsetError('NOT_CONNECTED')
-    return await callOn(this.#core, kind, payload, checked)
+    return await inOrder(() => callOn(this.#core!, kind, payload, checked), checked)
   }
 
   #onState(state: ClientState, error: RingsetError | undefined): void {
@@ -683,7 +724,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#outage.connected()
       this.#device.connected(this.#core!.connSeq, this.#pump)
       this.#conversations.connected()
-      this.#store.connected()
+      this.#store?.connected()
       this.#presence.connected()
       this.parts.live.connected()
       this.#sources.threads.update()
@@ -716,7 +757,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#receiver.endLoops(error)
       this.parts.live.end()
       this.#conversations.end()
-      this.#store.end()
+      this.#anyStore.end()
       this.#sources.threads.end()
     }
     // Log the error if there is no listener, or the application would not notice that it has

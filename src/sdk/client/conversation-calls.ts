@@ -10,9 +10,10 @@ import { type AmendmentKind, emojiRule, encodeAmendment } from './conversations/
 import type { Conversations } from './conversations/conversations.ts'
 import { settingsPatch } from './conversations/preferences.ts'
 import { exchangeRetention } from './conversations/retention.ts'
-import { searchMessages, withOpenGroups } from './conversations/search.ts'
-import { type GroupCall, GroupHandle } from './groups/group.ts'
+import type { GroupCall } from './groups/group.ts'
 import type { Group } from './groups/group-api.ts'
+import { lazyGroup } from './groups/lazy-group.ts'
+import { withExtras } from './lazy.ts'
 import type { ConversationCalls, LiveConversation } from './live/live-api.ts'
 import type { LiveConversations } from './live/live-conversation.ts'
 import type {
@@ -125,7 +126,7 @@ export abstract class ConversationClient implements ConversationCalls {
         this.parts.live.groupChanged(request.session)
       return answer
     }
-    return new GroupHandle(name, call)
+    return lazyGroup(name, call)
   }
 
   edit(to: ConversationId, msgid: number, body: Body, options?: CallOptions): Promise<void> {
@@ -184,8 +185,10 @@ export abstract class ConversationClient implements ConversationCalls {
     range: SearchRange = {},
     options: SearchOptions = {}
   ): Promise<SearchPage> {
-    const read = withOpenGroups(this.parts.call, range, options)
-    return await searchMessages(read, this.uid, words, range, options.onProgress)
+    return await withExtras(({ searchMessages, withOpenGroups }) => {
+      const read = withOpenGroups(this.parts.call, range, options)
+      return searchMessages(read, this.uid, words, range, options.onProgress)
+    }, options)
   }
 
   async updateSettings(

@@ -68,7 +68,8 @@ export type {
   GroupSettings,
   MemberQuery
 } from '../client/groups/group-api.ts'
-export { groupEventOf, groupInfoOf, sortedMembers } from '../client/groups/group-state.ts'
+export { groupInfoOf, sortedMembers } from '../client/groups/group-info.ts'
+export { groupEventOf } from '../client/groups/group-state.ts'
 export { typingMs, typingSignals } from '../client/live/typing.ts'
 export type { Patch, RetentionPolicy } from '../client/message-api.ts'
 export { Push, readPush } from '../client/push/push.ts'

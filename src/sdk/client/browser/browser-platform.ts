@@ -1,4 +1,4 @@
-import { sendByFetch } from '../connection/long-polling.ts'
+import { sendByFetch } from '../connection/polling-http.ts'
 import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
 import type { DeviceEnv, Platform } from '../platform.ts'
 import { warningLog } from '../safe-log.ts'

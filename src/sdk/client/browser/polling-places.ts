@@ -1,4 +1,4 @@
-import type { PollingPlace } from '../connection/long-polling.ts'
+import type { PollingPlace } from '../connection/polling-http.ts'
 import { openChannel } from './tab-network.ts'
 
 /**

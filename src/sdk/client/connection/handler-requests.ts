@@ -10,7 +10,8 @@ import {
   resultShape
 } from '@ringset/protocol/features'
 import { admitJson, type PayloadOf } from '@ringset/protocol/packets'
-import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
+import type { HandlerRequestOptions } from '../api.ts'
+import { isHttpMethod } from '../client-arguments.ts'
 import { aborted, refuseIfAborted } from '../client-ended.ts'
 import { onAbort } from '../promises.ts'
 
@@ -32,13 +33,6 @@ const retryMs = 100
 
 /** Sends one attempt. Rejects with UNREACHABLE or NOT_CONNECTED if it was not sent. */
 export type Attempt = (request: PayloadOf<'REQUEST'>) => Promise<PayloadOf<'REQUEST_OK'>>
-
-/**
- * Whether a name is an HTTP method. `Client.request` treats these as requests to the entry point,
- * so no handler has such a name.
- */
-export const isHttpMethod = (name: string): name is HttpMethod =>
-  ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'].includes(name)
 
 export const handlerName: rules.Rule<string> = (value, name) => {
   if (typeof value === 'string' && isHandlerName(value) && !isHttpMethod(value)) return value

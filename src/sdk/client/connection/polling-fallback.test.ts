@@ -11,8 +11,8 @@ import type { PollingMode } from '../api.ts'
 import type { ClientLink } from '../core-env.ts'
 import { nodePolling } from '../node/node-polling.ts'
 import { webSockets } from '../node/node-web-sockets.ts'
-import { type PollingHttp, sendByFetch } from './long-polling.ts'
 import { type FallbackTimes, PollingFallback } from './polling-fallback.ts'
+import { type PollingHttp, sendByFetch } from './polling-http.ts'
 
 type Send = PollingHttp['send']
 

@@ -3,8 +3,9 @@ import type { ClientTransports } from '@ringset/net/portable'
 import { type Packet, packet } from '@ringset/protocol/packets'
 import type { PollingMode } from '../api.ts'
 import type { DialEvents, Route } from '../core-env.ts'
+import { withExtras } from '../lazy.ts'
 import { connectFirst, probe } from './gateway-race.ts'
-import { openPolling, type PollingHttp } from './long-polling.ts'
+import type { PollingHttp } from './polling-http.ts'
 
 export interface FallbackTimes {
   /** The other transport is tried if the first has neither opened nor failed in this time. */
@@ -76,7 +77,11 @@ export class PollingFallback {
   ) {
     this.#sockets = sockets
     const { turn } = sockets
-    this.#polling = { turn, open: (address, signal) => openPolling(http, turn, address, signal) }
+    this.#polling = {
+      turn,
+      open: async (address, signal) =>
+        await withExtras(({ openPolling }) => openPolling(http, turn, address, signal), { signal })
+    }
     this.#mode = mode
     this.#times = times
     this.#pauseMs = times.firstPauseMs

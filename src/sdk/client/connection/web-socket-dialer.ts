@@ -2,8 +2,8 @@ import { RingsetError } from '@ringset/base'
 import { WriteTurn } from '@ringset/net/portable'
 import type { PollingMode } from '../api.ts'
 import type { Network, Platform } from '../platform.ts'
-import type { PollingHttp } from './long-polling.ts'
 import { PollingFallback } from './polling-fallback.ts'
+import type { PollingHttp } from './polling-http.ts'
 import { type CreateWebSocket, openWebSocket } from './web-sockets.ts'
 
 /** The address rules for platforms that support only WebSocket. */

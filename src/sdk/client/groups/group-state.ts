@@ -2,25 +2,16 @@ import { isDeleted, parseSession } from '@ringset/protocol'
 import type { Summary } from '@ringset/protocol/content'
 import {
   decodeGroupEvent,
-  groupRoles,
   type Message,
   memberCountChange,
-  messageKinds,
-  type GroupInfo as StoredInfo
+  messageKinds
 } from '@ringset/protocol/packets'
-import type {
-  GroupEvent,
-  GroupInfo,
-  GroupMember,
-  GroupRole,
-  GroupSummary,
-  MemberState
-} from './group-api.ts'
+import type { GroupEvent, GroupRole, GroupSummary, MemberState } from './group-api.ts'
 
 type Action = GroupEvent['action']
 
 /** The member state that each action assigns to the affected users. */
-const statesAfter: Partial<Record<Action, MemberState>> = {
+export const statesAfter: Partial<Record<Action, MemberState>> = {
   create: 'member',
   add: 'member',
   join: 'member',
@@ -28,12 +19,6 @@ const statesAfter: Partial<Record<Action, MemberState>> = {
   remove: 'removed',
   request: 'requested',
   decline: 'none'
-}
-
-export function groupInfoOf(name: string, stored: StoredInfo): GroupInfo {
-  const { settings, invite, inviteUntilMs, ...info } = stored
-  const invitation = { code: invite, expiresAtMs: inviteUntilMs || undefined }
-  return { name, ...settings, ...info, invitation: invite === '' ? undefined : invitation }
 }
 
 /**
@@ -64,11 +49,6 @@ export function changesMembership(event: GroupEvent, uid: string): boolean {
 /** Whether the user leaves or is removed with this event. */
 export function endsMembership({ action, uids }: GroupEvent, uid: string): boolean {
   return (action === 'leave' || action === 'remove') && uids.includes(uid)
-}
-
-export function sortedMembers(members: Iterable<GroupMember>): GroupMember[] {
-  const rank = ({ role }: GroupMember): number => groupRoles.indexOf(role)
-  return [...members].sort((a, b) => rank(b) - rank(a) || (a.uid < b.uid ? -1 : 1))
 }
 
 // Clients apply events locally. Otherwise every event would make all members reread the group.
@@ -104,44 +84,7 @@ export function withFacts<T extends GroupSummary>(
   return { ...group, title, memberCount, dissolved: owner === '', role: facts.role ?? role }
 }
 
-/** Like `summaryAfter`. An event that the group already contains has no effect. */
-export function infoAfter(group: GroupInfo, event: GroupEvent, uid: string): GroupInfo {
-  const { action, uids, msgid, owner, untilMs } = event
-  if (msgid <= group.version) return group
-  const requests = statesAfter[action]
-    ? group.requests.filter(request => !uids.includes(request))
-    : [...group.requests]
-  if (action === 'request' && group.role !== 'member') requests.push(...uids)
-  return {
-    ...summaryAfter(group, event, uid),
-    ...(event.settings as Partial<GroupInfo>),
-    owner,
-    version: msgid,
-    requests,
-    mutedUntilMs: action === 'mute' && uids.includes(uid) ? untilMs : group.mutedUntilMs
-  }
-}
-
-/** Idempotent: reapplying a sequence of events yields the same members. */
-export function membersAfter(before: readonly GroupMember[], event: GroupEvent): GroupMember[] {
-  const { action, uids, atMs, untilMs } = event
-  const members = new Map(before.map(member => [member.uid, member]))
-  const state = statesAfter[action]
-  for (const uid of uids) {
-    const member = members.get(uid)
-    if (state === 'member')
-      members.set(uid, { uid, role: 'member', sinceMs: atMs, mutedUntilMs: 0 })
-    else if (state !== undefined) members.delete(uid)
-    else if (member && action === 'mute') members.set(uid, { ...member, mutedUntilMs: untilMs })
-  }
-  for (const member of members.values()) {
-    const role = roleAfter(member.uid, member.role, event)
-    if (role !== member.role) members.set(member.uid, { ...member, role })
-  }
-  return sortedMembers(members.values())
-}
-
-function roleAfter(uid: string, role: GroupRole, event: GroupEvent): GroupRole {
+export function roleAfter(uid: string, role: GroupRole, event: GroupEvent): GroupRole {
   const { action, owner, uids } = event
   if (action === 'dissolve') return role
   if (owner === uid) return 'owner'

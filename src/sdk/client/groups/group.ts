@@ -31,7 +31,7 @@ import type {
   InvitedOptions,
   MemberPage
 } from './group-api.ts'
-import { groupInfoOf, sortedMembers } from './group-state.ts'
+import { groupInfoOf, sortedMembers } from './group-info.ts'
 
 export type GroupKind = 'GROUP_CHANGE' | 'GROUP_INFO' | 'GROUP_MEMBERS' | 'READ_BY'
 

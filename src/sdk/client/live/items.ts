@@ -17,7 +17,7 @@ import type { Timeline, TimelineMessage } from './timeline.ts'
 export interface Surroundings {
   readonly session: string
   readonly uid: string
-  readonly timeline: Timeline
+  readonly timeline: Pick<Timeline, 'find' | 'others'>
   readonly conversation: Conversation
   readonly blocked: ReadonlySet<string>
   /** Called for each message that a reply or a pin refers to. */

@@ -5,8 +5,10 @@ import type { Body } from '@ringset/protocol/content'
 import { groupLimits, isContent, type Message, type Notice } from '@ringset/protocol/packets'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
+import type { Extras } from '../extras-source.ts'
 import { forwardedContent } from '../files/copy-files.ts'
 import type { Group, MemberQuery } from '../groups/group-api.ts'
+import { loadedExtras, withExtras } from '../lazy.ts'
 import type {
   CallOptions,
   ConversationSettings,
@@ -17,11 +19,12 @@ import type {
 } from '../message-api.ts'
 import { freshKeyId } from '../sending/message-key.ts'
 import type { Sender } from '../sending/sender.ts'
+import { isItem } from './is-item.ts'
 import { Items } from './items.ts'
 import type { ConversationSnapshot, LiveConversation, MessageItem } from './live-api.ts'
-import { OpenConversation, type OpenEnv } from './open-conversation.ts'
+import type { OpenConversation, OpenEnv } from './open-conversation.ts'
 import { RepeatedRead } from './repeated-read.ts'
-import { isItem, Timeline, type TimelineMessage } from './timeline.ts'
+import type { Timeline, TimelineMessage } from './timeline.ts'
 
 interface LiveEnv extends OpenEnv {
   readonly sender: Sender
@@ -51,7 +54,7 @@ export class LiveConversations {
   }
 
   isOpen(session: string): boolean {
-    return this.#known.get(session)?.some(({ opened }) => opened) ?? false
+    return this.#known.get(session)?.some(({ isOpen }) => isOpen) ?? false
   }
 
   /** Handles a message of any kind, in session order. */
@@ -122,19 +125,31 @@ export class LiveConversations {
   }
 }
 
-const noTimeline = new Timeline(String)
+const noTimeline = {
+  entries: [] as Timeline['entries'],
+  others: new Map(),
+  find: () => undefined,
+  loaded: false,
+  hasOlder: false,
+  hasNewer: false,
+  to: 0,
+  unreadAfter: undefined
+} satisfies Partial<Timeline>
 
 class Live implements LiveConversation {
   readonly session: string
   readonly group: Group | undefined
   readonly root: number | undefined
   readonly ended = new AbortController()
+  isOpen = false
+  /** Defined while the conversation is open, once the extras are there. */
   opened: OpenConversation | undefined
   readonly #env: LiveEnv
   readonly #events: Emitter<{ change: ConversationSnapshot }>
   readonly #items = new Items()
   /** Stores a thread's read cursor, even after `close`. */
   readonly #marking = new RepeatedRead(this.ended.signal, () => {})
+  readonly #extrasRead = new RepeatedRead(this.ended.signal, () => this.changed())
   #markedTo = 0
   /** The cached snapshot, cleared on each change. */
   #snapshot: ConversationSnapshot | undefined
@@ -165,20 +180,32 @@ class Live implements LiveConversation {
   }
 
   async open(): Promise<void> {
-    if (this.opened === undefined) {
-      this.opened = new OpenConversation(
-        this.session,
-        this.group,
-        this.#env,
-        () => this.changed(),
-        this.root
-      )
-      this.#opening = this.opened.load()
+    this.isOpen = true
+    const extras = loadedExtras()
+    if (extras) this.#begin(extras)
+    else {
+      await this.#extrasRead.run(async () => {
+        if (this.isOpen) await withExtras(this.#begin, { signal: this.ended.signal })
+      })
     }
     await this.#opening
   }
 
+  readonly #begin = ({ OpenConversation }: Extras): void => {
+    if (this.opened || !this.isOpen) return
+    const onChange = (): void => this.changed()
+    this.opened = new OpenConversation(this.session, this.group, this.#env, onChange, this.root)
+    this.#opening = this.opened.load()
+  }
+
+  /** Runs a read if the conversation is open, after fetching the extras if necessary. */
+  async #ifOpen(read: (opened: OpenConversation) => Promise<void> | undefined): Promise<void> {
+    if (this.isOpen && !this.opened) await this.#extrasRead.retry()
+    if (this.opened) await read(this.opened)
+  }
+
   close(): void {
+    this.isOpen = false
     this.opened?.close()
     this.opened = undefined
     this.changed()
@@ -188,36 +215,36 @@ class Live implements LiveConversation {
     this.close()
   }
 
-  async loadOlder(): Promise<void> {
-    await this.opened?.loadOlder()
+  loadOlder(): Promise<void> {
+    return this.#ifOpen(opened => opened.loadOlder())
   }
 
-  async loadNewer(): Promise<void> {
-    await this.opened?.loadNewer()
+  loadNewer(): Promise<void> {
+    return this.#ifOpen(opened => opened.loadNewer())
   }
 
-  async loadNewest(): Promise<void> {
-    await this.opened?.loadNewest()
+  loadNewest(): Promise<void> {
+    return this.#ifOpen(opened => opened.loadNewest())
   }
 
-  async loadAround(msgid: number): Promise<void> {
-    await this.opened?.loadAround(integer(1)(msgid, 'loadAround.msgid'))
+  loadAround(msgid: number): Promise<void> {
+    return this.#ifOpen(opened => opened.loadAround(integer(1)(msgid, 'loadAround.msgid')))
   }
 
-  async reload(): Promise<void> {
-    await this.opened?.retry()
+  reload(): Promise<void> {
+    return this.#ifOpen(opened => opened.retry())
   }
 
   trim(): void {
     this.opened?.trim()
   }
 
-  async loadMembers(options: CallOptions = {}): Promise<void> {
-    await this.opened?.group?.loadMembers(options)
+  loadMembers(options: CallOptions = {}): Promise<void> {
+    return this.#ifOpen(opened => opened.group?.loadMembers(options))
   }
 
-  async loadMoreMembers(query: MemberQuery = {}): Promise<void> {
-    await this.opened?.group?.loadMore(query)
+  loadMoreMembers(query: MemberQuery = {}): Promise<void> {
+    return this.#ifOpen(opened => opened.group?.loadMore(query))
   }
 
   send(body: Body, options?: SendOptions): Promise<Sent> {
@@ -335,7 +362,8 @@ class Live implements LiveConversation {
 
   #newSnapshot(): ConversationSnapshot {
     const { session, opened } = this
-    const { timeline = noTimeline, pins, range, group, typing } = opened ?? {}
+    const { timeline = noTimeline, pins, group, typing } = opened ?? {}
+    const range = opened?.range ?? (this.isOpen ? this.#extrasRead : undefined)
     const conversation = this.#env.conversations.of(session)
     const { settings, isRequest, isBlocked } = conversation
     const { unread, readTo } = opened?.thread ?? conversation

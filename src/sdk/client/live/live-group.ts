@@ -1,13 +1,8 @@
 import type { Summary } from '@ringset/protocol/content'
 import { groupLimits, memberCountChange } from '@ringset/protocol/packets'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
-import {
-  changesMembership,
-  infoAfter,
-  membersAfter,
-  sortedMembers,
-  withFacts
-} from '../groups/group-state.ts'
+import { infoAfter, membersAfter, sortedMembers } from '../groups/group-info.ts'
+import { changesMembership, withFacts } from '../groups/group-state.ts'
 import type { CallOptions } from '../message-api.ts'
 import { LiveReceipts } from './live-receipts.ts'
 import { RepeatedRead } from './repeated-read.ts'

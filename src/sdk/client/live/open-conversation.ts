@@ -27,9 +27,10 @@ import { changesMembership, endsMembership, groupEventOf } from '../groups/group
 import type { FollowedThread } from '../message-api.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'
 import type { MessageStore } from '../store/message-store.ts'
+import { isItem } from './is-item.ts'
 import { LiveGroup } from './live-group.ts'
 import { RepeatedRead } from './repeated-read.ts'
-import { continues, isItem, Timeline, timelineLimits } from './timeline.ts'
+import { continues, Timeline, timelineLimits } from './timeline.ts'
 import { Typing } from './typing.ts'
 
 /** The parts of a client that an open conversation uses. */

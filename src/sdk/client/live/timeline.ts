@@ -1,8 +1,9 @@
 import { isBreak, isNext } from '@ringset/protocol'
 import { omitsContent } from '@ringset/protocol/content'
-import { isContent, isThreadOnly, type Message, messageKinds } from '@ringset/protocol/packets'
+import { isContent, type Message } from '@ringset/protocol/packets'
 import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
+import { isItem } from './is-item.ts'
 
 export const timelineLimits = { pageItems: 50, keptItems: 1_000 } as const
 
@@ -10,14 +11,6 @@ export const timelineLimits = { pageItems: 50, keptItems: 1_000 } as const
 export interface TimelineMessage {
   readonly key: string
   message: Message
-}
-
-/** Whether a message belongs in the main timeline or, if `root` is given, in that thread. */
-export function isItem(message: Partial<Message>, root?: number): boolean {
-  const { kind, thread } = message.header ?? {}
-  if (root) return isContent(message) && (thread?.root ?? message.msgid) === root
-  if (isContent(message)) return !isThreadOnly(message)
-  return kind === messageKinds.membership || kind === messageKinds.retention
 }
 
 /** Whether `message` follows `msgid` without skipping anything that a timeline needs. */

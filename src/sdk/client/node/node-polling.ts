@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { pollingDataBytes } from '@ringset/net/portable'
-import type { PollingHttp, PollingResponse } from '../connection/long-polling.ts'
+import type { PollingHttp, PollingResponse } from '../connection/polling-http.ts'
 import type { OriginFor } from './node-web-sockets.ts'
 import { Outbound } from './outbound.ts'
 

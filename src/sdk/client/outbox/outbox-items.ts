@@ -1,7 +1,7 @@
 import { contentHeader, encodeBody } from '@ringset/protocol/content'
+import { isItem } from '../live/is-item.ts'
 import { newItem } from '../live/items.ts'
 import type { ConversationItem, LiveConversation, MessageItem } from '../live/live-api.ts'
-import { isItem } from '../live/timeline.ts'
 import type { OutboxEntry, OutboxMessage } from './outbox-api.ts'
 import { contentOf } from './outbox-steps.ts'
 

@@ -5,16 +5,10 @@ import {
   textOf,
   typeName
 } from '@ringset/protocol/content'
-import {
-  isContent,
-  type MessageStatus,
-  type Message as ProtocolMessage
-} from '@ringset/protocol/packets'
-import type { Content, Delivery, History, MessageType, Reaction } from '../api.ts'
+import type { MessageStatus, Message as ProtocolMessage } from '@ringset/protocol/packets'
+import type { Content, Delivery, MessageType, Reaction } from '../api.ts'
 import { statusOf } from '../conversations/amendments.ts'
-import { msgidAt, pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
 import { endOfLifeMs } from '../conversations/retention.ts'
-import { groupEventOf } from '../groups/group-state.ts'
 
 /** A body as applications see it. A plain text is decoded only on request. */
 export class DecodedBody {
@@ -95,33 +89,5 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
 
   get pinned(): boolean {
     return this.#status.pinned
-  }
-}
-
-type HistoryRange = { readonly limit: number } & (
-  | { readonly from: number }
-  | { readonly from?: undefined; readonly sinceMs: number }
-  | { readonly from?: undefined; readonly sinceMs?: undefined; readonly before: number }
-)
-
-/** See `Client.history`. */
-export async function readHistory(
-  session: string,
-  read: ReadPage,
-  range: HistoryRange
-): Promise<History> {
-  const readRange = async () => {
-    const { limit } = range
-    if (range.from !== undefined) return await pageFrom(read, range.from, limit, isContent)
-    if (range.sinceMs === undefined) return await pageBefore(read, range.before, limit, isContent)
-    return await pageFrom(read, await msgidAt(read, range.sinceMs), limit, isContent)
-  }
-  const { first, latest, stale, messages } = await readRange()
-  return {
-    first,
-    latest,
-    messages: messages.filter(isContent).map(message => new ReceivedMessage(session, message)),
-    events: messages.flatMap(message => groupEventOf(session, message) ?? []),
-    stale
   }
 }

@@ -1,6 +1,6 @@
-import { sha256 } from '@noble/hashes/sha2.js'
 import { platformBytes } from '@ringset/base/encoding'
 import { firstKeyId } from '@ringset/protocol'
+import { sha256 } from './sha256.ts'
 
 /** Derives a clientMsgId from an idempotency key. Every process derives the same id. */
 export function idOfKey(key: string): number {

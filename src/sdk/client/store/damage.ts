@@ -7,7 +7,7 @@ import type { StoreDamage } from '../api.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { isReadableUnsent, unsentIdOf } from '../sending/unsent.ts'
 import { isDamagedCount, positionKey, serverKey } from './device-state.ts'
-import { keptPrefix } from './kept-rows.ts'
+import { keptPrefix } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
 
 /** Marks the result of `salvage`: any value may be missing. */

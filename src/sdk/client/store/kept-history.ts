@@ -11,7 +11,7 @@ import {
 } from '@ringset/protocol/packets'
 import { amended, statusOf, withReply } from '../conversations/amendments.ts'
 import { endOfLifeMs } from '../conversations/retention.ts'
-import { isItem } from '../live/timeline.ts'
+import { isItem } from '../live/is-item.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
 /**

@@ -1,8 +1,6 @@
 import { platformBytes } from '@ringset/base/encoding'
+import { keptPrefix } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
-
-/** The key prefix of everything that `MessageStore` keeps. */
-export const keptPrefix = 'kept/'
 
 interface Row {
   readonly value: string

@@ -6,7 +6,7 @@ import type { LostHistory } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { endOfLifeMs } from '../conversations/retention.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
-import { keptPrefix } from './kept-rows.ts'
+import { keptPrefix } from './saved-state.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
 /** The key prefix, with one row per conversation. The bare prefix records the restore itself. */

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { BasicClient } from '../api.ts'
 import { encodeAmendment } from '../conversations/amendments.ts'
 import type { LiveConversation, MessageItem } from '../live/live-api.ts'
-import { keptPrefix } from './kept-rows.ts'
+import { keptPrefix } from './saved-state.ts'
 import { applyChanges, type ClientStore } from './store.ts'
 
 const session = 'p2p/ann/bob'

@@ -23,24 +23,21 @@ import { withoutContent } from '../conversations/retention.ts'
 import type { Emitter } from '../emitter.ts'
 import type { GroupInfo } from '../groups/group-api.ts'
 import { changesMembership, endsMembership, groupEventOf } from '../groups/group-state.ts'
-import { continues, isItem, timelineLimits } from '../live/timeline.ts'
+import { isItem } from '../live/is-item.ts'
+import { continues, timelineLimits } from '../live/timeline.ts'
 import type { DeviceEnv } from '../platform.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 import { KeptHistory, type Span } from './kept-history.ts'
-import { KeptRows, keptPrefix } from './kept-rows.ts'
+import { KeptRows } from './kept-rows.ts'
 import { LostMessages, lostPrefix, refusals } from './lost-messages.ts'
 import { Prefetch, prefetchedMax } from './prefetch.ts'
-import type { Copies, SavedState } from './saved-state.ts'
+import { type Copies, keptPrefix, type SavedState } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
 interface MessageStoreOptions {
-  /**
-   * The size limit of the store. With 0, nothing is kept, and what an earlier run has kept is
-   * deleted.
-   */
   readonly limitBytes: number
-  readonly saved: SavedState | undefined
+  readonly saved: SavedState
   readonly place: DeviceEnv
   readonly clock: Clock
   readonly events: Emitter<ClientEvents>
@@ -106,13 +103,12 @@ export class MessageStore implements Copies {
   #threads: readonly FollowedThread[] = []
   /** The values from which the user's row was encoded. */
   #userParts: readonly unknown[] = []
-  #isEnabled: boolean
+  #isEnabled = true
   #setReady = (): void => {}
 
   constructor(options: MessageStoreOptions) {
     const { limitBytes, saved, events, conversations, clock } = options
     this.#options = options
-    this.#isEnabled = limitBytes > 0 && saved !== undefined
     this.#rows = new KeptRows(limitBytes)
     this.#prefetch = new Prefetch({
       wanted: () => this.#withoutPage(),
@@ -130,9 +126,8 @@ export class MessageStore implements Copies {
     this.ready = new Promise(resolve => {
       this.#setReady = resolve
     })
-    saved?.attach(this)
+    saved.attach(this)
     events.on('reset', event => this.#onReset(event))
-    if (!this.#isEnabled) return
     conversations.observe(session => this.#changed.add(session))
     events.on('threads', threads => {
       this.#threads = threads

@@ -10,6 +10,9 @@ const pauseMs = 500
 /** Delay after a write that has failed. */
 const retryMs = 2_000
 
+/** The key prefix of everything that `MessageStore` keeps. */
+export const keptPrefix = 'kept/'
+
 interface SavedStateOptions {
   readonly clock: Pick<Clock, 'nowMs'>
   /**

@@ -5,8 +5,8 @@ import { signInKey } from '../connection/sign-in.ts'
 import { unsentIdOf } from '../sending/unsent.ts'
 import { repair } from './damage.ts'
 import { deviceState, serverKey } from './device-state.ts'
-import { keptPrefix } from './kept-rows.ts'
 import type { SavedState } from './saved-state.ts'
+import { keptPrefix } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
 
 interface GuardOptions {
