@@ -69,6 +69,7 @@ export function operatorGroup(
     dissolve: () => api.dissolveGroup({ group }),
     delete: () => api.deleteGroup({ group }),
     join: needsUser,
-    leave: needsUser
+    leave: needsUser,
+    successor: needsUser
   }
 }
