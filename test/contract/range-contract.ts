@@ -46,6 +46,22 @@ export function describeRanges(name: string, open: () => Promise<StoreHarness>):
       }
     }
 
+    it('gives the first key of each probed part that has one', async () => {
+      await put(
+        'g',
+        ['a', 'b/1', 'b/2', 'c', 'e/1', 'f/ü', 'g'].map(key => [key, 'value'])
+      )
+      const firstKeys = async (...parts: [string, string][]): Promise<string[]> => {
+        const probes = parts.map(([after, before]) => ({ after, before }))
+        const { rows } = await read('g', { ...everything, maxBytes: 1, probes })
+        return rows.map(([key]) => key)
+      }
+      const parts = [...'abcdefgh'].map((it): [string, string] => [`${it}/`, `${it}0`])
+      expect(await firstKeys(...parts)).toEqual(['b/1', 'e/1', 'f/ü'])
+      expect(await firstKeys(['a', 'b/1'], ['b/1', 'c'], ['f', 'g'])).toEqual(['b/2', 'f/ü'])
+      expect(await firstKeys()).toEqual([])
+    })
+
     it('gives rows strictly between two keys, in the order of their bytes', async () => {
       await put('g', [
         ['b/2', 'two'],

@@ -95,6 +95,20 @@ describe('a range read', () => {
   })
 })
 
+it.each([
+  [1_490, 'DATA_DAMAGED'],
+  [2_900, 'DATA_DAMAGED'],
+  [1_200, 4]
+])('probes fail only if they need the sector at row %i', async (n, outcome) => {
+  const { store, zeroRow, fatal } = await opened(store => write(store, 500, 1_000, true))
+  zeroRow(n)
+  const probes = [5, 600, 1_500, 2_000, 2_900].map(n => ({ after: keyOf(n), before: keyOf(n + 2) }))
+  const found = runAsync<number>(done =>
+    store.readRange({ after: '', before: 's', maxBytes: 1, probes }, page => done(page.rows.length))
+  )
+  expect(await Promise.race([found, fatal.then(({ code }) => code)])).toBe(outcome)
+})
+
 it('a snapshot fails before it ends', async () => {
   const { store, zeroRow, fatal } = await opened()
   const source = store.openSnapshot()

@@ -73,6 +73,39 @@ describe('after the split of a slot', () => {
     expect(answer.payload).toMatchObject({ msgid: 3 })
   })
 
+  it("a probe finds the slots of a tenant's groups, however old they are", () => {
+    const world = new RouterWorld(before, ['s1', 's2'])
+    const names: string[] = []
+    const create = (name: string): void => {
+      const change = { ...blankChange, action: 'create', uids: [] as string[] } as const
+      const creation = { session: `group/${name}`, uid: 'acme-ann', id: 1, change }
+      expect(codeOf(world.ask(leader, 'GROUP_CHANGE', creation, world.routedBy(name)))).toBe('OK')
+      if (name.startsWith('acme-')) names.push(name)
+    }
+    const expectAllFound = (): void => {
+      const { view } = world
+      const slot = view.slotOf(names[0]!) & ~63
+      const request = { slot, groups: true, after: '', scansAhead: true, prefix: 'acme-' }
+      const header = { epoch: view.epoch, slot, slotEpoch: view.owner(slot)!.slotEpoch }
+      const { scanned } = world.ask(leader, 'NAMES', request, header).payload
+      const used = scanned!.filter(({ isEmpty }) => !isEmpty).map(found => found.slot)
+      const expected = new Set(names.map(name => view.slotOf(name))).difference(new Set([slot]))
+      expect(new Set(used)).toEqual(expected)
+    }
+    for (const name of ['acme-a', 'acme-b', 'other', 'acmf-a']) create(name)
+    expectAllFound()
+    create('acme-c')
+    expectAllFound()
+    world.adopt(withAcme(before))
+    world.pass(1_000)
+    expectAllFound()
+    create('acme-d')
+    expectAllFound()
+    world.move('acme-d', 's2')
+    world.move('acme-d', 's1')
+    expectAllFound()
+  })
+
   it('the division waits for a leader whose rows are undisputed, and says so', () => {
     const world = new RouterWorld(before, ['s1', 's2'])
     const { replica, router, disk } = world.leader('s1')

@@ -109,6 +109,12 @@ export interface RowRange {
    * key in the range, until it selects one.
    */
   readonly filter?: (key: string) => boolean
+  /**
+   * Ascending, disjoint parts of the range. The page then has only the first key of each part that
+   * is not empty, with an empty value, and `maxBytes` does not apply. A part costs a fraction of a
+   * read of its own.
+   */
+  readonly probes?: readonly Pick<RowRange, 'after' | 'before'>[]
 }
 
 /** A page of rows, sorted by key. If `more` is set, more may follow, and the page is not empty. */

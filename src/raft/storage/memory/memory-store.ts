@@ -276,8 +276,12 @@ class MemoryGroupStore implements ReplicaStore {
 /** Returns as many rows of the range as fit, in key order, and at least one. */
 export function pageOf(
   rows: ReadonlyMap<string, Buffer>,
-  { after, before, maxBytes }: RowRange
+  { after, before, maxBytes, probes }: RowRange
 ): RowPage {
+  if (probes !== undefined) {
+    const firsts = probes.flatMap(part => pageOf(rows, { ...part, maxBytes: 0 }).rows)
+    return { rows: firsts.map(([key]) => [key, Buffer.alloc(0)]), more: false }
+  }
   const page: [string, Buffer][] = []
   let bytes = 0
   const [toStart, toEnd] = [comparedWith(after), comparedWith(before)]

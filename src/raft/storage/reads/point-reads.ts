@@ -55,7 +55,8 @@ export interface PointReadsOptions {
 const indexVerifiedMs = 1_000
 /**
  * Walks read on the event loop, because a message to the file thread costs more than a short range
- * read. After a read that took `slowMs`, they use the thread for `avoidMs`.
+ * read. After two reads in a row that took `slowMs`, they use the thread for `avoidMs`. A single
+ * slow read is more often due to the scheduler than to the disk.
  */
 const walkReads = { slowMs: 2, avoidMs: 200, bytesPerTurn: 512 * 1024 }
 
@@ -88,6 +89,7 @@ export class PointReads {
   readonly #loading = new Map<PlacedTable, Promise<TableIndex>>()
   readonly #indexVerifiedAtMs = new WeakMap<PlacedTable, number>()
   #walksUseThreadUntilMs = 0
+  #slowWalkReads = 0
   #walkedBytes = 0
   readonly #walked: WalkedTables = {
     runs: range => (this.#isInUse ? this.#levels.runs(range) : []),
@@ -247,7 +249,8 @@ export class PointReads {
       return Buffer.allocUnsafe(sizeBytes)
     })
     const endMs = performance.now()
-    if (endMs - startMs > walkReads.slowMs) this.#walksUseThreadUntilMs = endMs + walkReads.avoidMs
+    this.#slowWalkReads = endMs - startMs > walkReads.slowMs ? this.#slowWalkReads + 1 : 0
+    if (this.#slowWalkReads >= 2) this.#walksUseThreadUntilMs = endMs + walkReads.avoidMs
     return result
   }
 

@@ -28,7 +28,7 @@ export interface WalkedTables {
 }
 
 /** The size of a read. It is less if the range or the caller's limit ends earlier. */
-const readBytes = { min: 8 * 1024, max: 128 * 1024 }
+const readBytes = { min: 4 * 1024, max: 128 * 1024 }
 /**
  * How far a walk looks for a row after the end of its range. Without a limit, each short range
  * before many recently written rows would cost as much as a scan of those rows.
@@ -47,6 +47,7 @@ export class TableWalk {
   #rowsAhead = 0
   #bytesAhead = 0
   #overshootBytes = 0
+  #hasSkipped = false
   #hasEnded = false
 
   constructor(tables: WalkedTables, { gte, lt }: KeyRange) {
@@ -67,9 +68,17 @@ export class TableWalk {
         // Most often a compaction has replaced a table. Anything else is left to LevelDB.
         this.#hasEnded = isRetry
         this.#cursors = undefined
-        if (this.#last.length > 0) this.#start = Buffer.concat([this.#last.view(), Buffer.of(0)])
+        const next = Buffer.concat([this.#last.view(), Buffer.of(0)])
+        if (next.compare(this.#start) > 0) this.#start = next
       }
     }
+  }
+
+  /** Call before the iterator seeks a later key. Only the blocks from there on are verified. */
+  skipTo(key: Buffer): void {
+    this.#start = key
+    this.#rowsAhead = this.#bytesAhead = 0
+    this.#hasSkipped = true
   }
 
   /** Call with the rows that the iterator has returned. */
@@ -81,12 +90,17 @@ export class TableWalk {
   async #advance(rows: number, bytes: number): Promise<void> {
     if (this.#cursors === undefined) {
       const range = { gte: this.#start, lt: this.#end }
-      const sizeBytes = Math.min(readBytes.min + bytes, readBytes.max)
+      const sizeBytes = Math.min(readBytes.min + (this.#hasSkipped ? 0 : bytes), readBytes.max)
       this.#cursors = this.#tables
         .runs(range)
         .map(run => new RunCursor(this.#tables, run, range, sizeBytes))
       await Promise.all(this.#cursors.map(cursor => cursor.read()))
     }
+    for (const cursor of this.#cursors) {
+      if (this.#hasSkipped) cursor.skipTo(this.#start)
+      while (!cursor.stepTo(this.#start)) await cursor.read()
+    }
+    this.#hasSkipped = false
     while (!this.#hasEnded && this.#rowsAhead < rows && this.#bytesAhead <= bytes) {
       const cursor = firstOf(this.#cursors)
       if (cursor === undefined) this.#hasEnded = true
@@ -105,7 +119,7 @@ export class TableWalk {
     if (key.compare(this.#last) === 0) return
     this.#last.set(0, key.bytes, 0, key.length)
     if (!isValue || this.#tables.isRecent(hashOf(key.bytes, key.length))) return
-    if (compareTo(this.#start, key.bytes, 0, key.length) <= 0) return
+    if (compareTo(this.#start, key.bytes, 0, key.length) === 0) return
     if (isPastEnd) this.#hasEnded = true
     this.#rowsAhead++
     this.#bytesAhead += key.length + valueBytes
@@ -159,7 +173,7 @@ class RunCursor {
   hasEnded = false
   readonly #tables: WalkedTables
   readonly #run: PlacedTable[]
-  readonly #range: KeyRange
+  #range: KeyRange
   readonly #entries = new ByteReader(Buffer.alloc(0))
   #block: Buffer = Buffer.alloc(0)
   #blocks: Iterator<Buffer> | undefined
@@ -206,6 +220,31 @@ class RunCursor {
     return true
   }
 
+  /** Moves to the first entry at or after a key, or returns false if that needs a `read`. */
+  stepTo(target: Buffer): boolean {
+    while (this.#isBefore(target)) if (!this.step()) return false
+    return true
+  }
+
+  /** Drops the blocks that have been read, if `target` lies beyond them. */
+  skipTo(target: Buffer): void {
+    const table = this.#run[0]
+    if (table === undefined || !this.#isBefore(target)) return
+    const index = this.#index
+    const isRead = index && blockAt(table, index, target) < this.#nextBlock
+    if (isRead || (index === undefined && compareTo(target, table.smallest) >= 0)) return
+    this.#range = { gte: target, lt: this.#range.lt }
+    this.#readBytes = readBytes.min
+    this.#blocks = undefined
+    this.#entries.skip(this.#entries.remaining)
+    this.#index = undefined
+    while (this.#run.length > 1 && compareTo(target, this.#run[0]!.largest) < 0) this.#run.shift()
+  }
+
+  #isBefore(target: Buffer): boolean {
+    return !this.hasEnded && compareTo(target, this.key.bytes, 0, this.key.length) < 0
+  }
+
   /** Reads further blocks, and moves to their first entry. */
   async read(): Promise<void> {
     do {
@@ -223,7 +262,7 @@ class RunCursor {
       const inRange = blockAt(table, this.#index, this.#range.lt) + 1 - this.#nextBlock
       if (inRange > 0) extents.length = Math.min(extents.length, inRange + 1)
       this.#blocks = await this.#tables.blocks(table, extents)
-      this.#readBytes = readBytes.max
+      this.#readBytes = Math.min(8 * this.#readBytes, readBytes.max)
       this.#nextBlock += extents.length
       if (this.#nextBlock < this.#index.blockCount) continue
       this.#run.shift()

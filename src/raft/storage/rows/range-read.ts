@@ -6,6 +6,7 @@ import { isDamage } from '../storage-errors.ts'
 
 /** Number of rows read from the database at once. */
 const sliceRows = 256
+const noValue = Buffer.alloc(0)
 
 /** The damaged row, or the last row before a damaged part of unknown extent. */
 export type Unreadable = { readonly key: string } | { readonly after: string }
@@ -48,7 +49,8 @@ export class RangeReads {
     emptiesDamaged: boolean
   ): void {
     const parts = { ...this.#database, passesOver: this.#passesOver, prefix, emptiesDamaged }
-    const reading = readLevelRange(parts, range).then(
+    const page = range.probes ? probe(parts, range.probes) : readLevelRange(parts, range)
+    const reading = page.then(
       page => {
         if (!this.#closed) done(page)
       },
@@ -90,6 +92,36 @@ async function readLevelRange(parts: RangeReadParts, range: RowRange): Promise<R
       rows.push([key, value])
     }
   }
+  return { rows, more: false }
+}
+
+/** Finds the first key of each part with one iterator. Throws like `readLevelRange`. */
+async function probe(
+  { level, reads, prefix }: RangeReadParts,
+  parts: NonNullable<RowRange['probes']>
+): Promise<RowPage> {
+  const rows: [string, Buffer][] = []
+  if (parts.length === 0) return { rows, more: false }
+  const keyOf = (key: string): Buffer => Buffer.concat([prefix, Buffer.from(key, 'utf8')])
+  const [first, end] = [keyOf(parts[0]!.after), keyOf(parts.at(-1)!.before)]
+  await using iterator = level.keys({ gte: first, lte: end, fillCache: false })
+  const walk = reads.walk({ gte: first, lt: end })
+  const seek = async (key: Buffer, count: number): Promise<Buffer | undefined> => {
+    walk.skipTo(key)
+    await walk.verify(count)
+    iterator.seek(key)
+    return (await iterator.nextv(count))[0]
+  }
+  let found: Buffer | undefined = first
+  for (const { after, before } of parts) {
+    const from = keyOf(`${after}\0`)
+    if (found.compare(from) < 0) found = await seek(from, 1)
+    if (found === undefined) return { rows, more: false }
+    if (found.compare(keyOf(before)) < 0)
+      rows.push([found.toString('utf8', prefix.length), noValue])
+  }
+  // LevelDB reports a table that it has skipped only at the end of an iteration.
+  await seek(end, 2)
   return { rows, more: false }
 }
 

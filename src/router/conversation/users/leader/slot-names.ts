@@ -7,16 +7,18 @@ import type { Host } from '#conversation/host.ts'
 import { readCharged } from '#conversation/records/leader/record-reads.ts'
 import { recordRows, recordSeparator } from '#conversation/records/state/records.ts'
 import { accessRows } from '#conversation/users/state/access.ts'
-import { resultOf } from '#kernel/leader/steps.ts'
+import { readPage, resultOf } from '#kernel/leader/steps.ts'
 import type { Wait } from '#kernel/leader/tasks.ts'
 import { scanAhead } from '#kernel/moves/batches/slot-scan.ts'
 import {
   rangeOfPrefix,
   type SlotRowName,
+  slotPrefix,
   slotRowKey,
   slotRowName
 } from '#kernel/state/rows/row-keys.ts'
 import { userRows } from '#kernel/state/sessions/user-index.ts'
+import type { GroupSlots } from './group-slots.ts'
 import { isRetired } from './retired-uids.ts'
 
 type Request = PayloadOf<'NAMES'>
@@ -24,31 +26,38 @@ type Scanned = NonNullable<PayloadOf<'NAMES_OK'>['scanned']>
 
 const profileKey = keyIn(directoryRecords.profile)
 const pageBytes = 64 * 1024
-/** How many later slots one request probes for a prefix, and how many of them concurrently. */
-const probedSlots = 256
-const probesAtOnce = 32
+/** How many later slots one request probes for a prefix. */
+const probedSlots = 1_024
 
 /**
  * Serves NAMES incrementally. It scans existing rows, so writes maintain no extra index. A slot's
  * rows are sorted by name, so a tenant's names cost one seek for each slot, whatever else it holds.
  */
-export function* slotNames(host: Host, request: Request): Generator<Wait, PayloadOf<'NAMES_OK'>> {
+export function* slotNames(
+  host: Host,
+  groupSlots: GroupSlots,
+  request: Request
+): Generator<Wait, PayloadOf<'NAMES_OK'>> {
   const page = yield* namesOfSlot(host, request)
   if (!request.scansAhead) return page
   const kinds = [accessRows, groupInfoRows, recordRows.name, userRows]
   page.scanned =
     request.prefix || request.of === 'rooms'
-      ? yield* probeAhead(host, request)
+      ? yield* probeAhead(host, groupSlots, request)
       : yield* resultOf(done => scanAhead(host, request.slot, kinds, done))
   return page
 }
 
 /** The row ranges of a slot that a request covers. They ascend, so one cursor serves them all. */
-function rangesOf(slot: number, { groups, of, prefix = '' }: Request) {
-  if (of === 'rooms') return [rangeOfPrefix(slotRowKey(slot, roomSettingsRows, prefix))]
+const rangesOf = (slot: number, request: Request) => prefixesOf(slot, request).map(rangeOfPrefix)
+
+const groupStart = (prefix = ''): string => `group/${escapeUid(prefix)}`
+
+function prefixesOf(slot: number, { groups, of, prefix = '' }: Request): string[] {
+  if (of === 'rooms') return [slotRowKey(slot, roomSettingsRows, prefix)]
   const kinds = [...(of === 'owners' ? [] : [accessRows]), recordRows.name, userRows]
-  if (!groups) return kinds.map(kind => rangeOfPrefix(slotRowKey(slot, kind, prefix)))
-  return [rangeOfPrefix(slotRowKey(slot, groupInfoRows, `group/${escapeUid(prefix)}`))]
+  if (!groups) return kinds.map(kind => slotRowKey(slot, kind, prefix))
+  return [slotRowKey(slot, groupInfoRows, groupStart(prefix))]
 }
 
 function* namesOfSlot(host: Host, request: Request): Generator<Wait, PayloadOf<'NAMES_OK'>> {
@@ -73,31 +82,50 @@ function* namesOfSlot(host: Host, request: Request): Generator<Wait, PayloadOf<'
 }
 
 /** Tells which of this set's next slots lack the prefix. Empty if a slot has moved meanwhile. */
-function* probeAhead(host: Host, request: Request): Generator<Wait, Scanned> {
+function* probeAhead(
+  host: Host,
+  groupSlots: GroupSlots,
+  request: Request
+): Generator<Wait, Scanned> {
   const { ownership } = host.machine
   const { changes } = ownership
   const { slotCount } = ownership.space(host.rows)
   const end = request.slot - (request.slot % slotCount) + slotCount
-  const scanned = ownership
+  const slots = ownership
     .slotsIn(host.rows, 'owned')
     .filter(slot => slot > request.slot && slot < end)
     .sort((a, b) => a - b)
     .slice(0, probedSlots)
-    .map(slot => ({ slot, isEmpty: true }))
-  for (let i = 0; i < scanned.length; i += probesAtOnce) {
-    const probes = scanned
-      .slice(i, i + probesAtOnce)
-      .flatMap(one => rangesOf(one.slot, request).map(range => ({ one, range })))
-    let left = probes.length
-    yield* resultOf<void>(done => {
-      for (const { one, range } of probes)
-        host.readRows({ ...range, maxBytes: 1 }, ({ rows, more }) => {
-          if (rows.length > 0 || more) one.isEmpty = false
-          if (--left === 0) done()
-        })
-    })
-  }
+  const isOfGroups = request.groups && request.of !== 'rooms'
+  const known = isOfGroups ? yield* groupSlots.have(slots, groupStart(request.prefix)) : []
+  const unknown = slots.filter((_, i) => known[i] === undefined)
+  const used = yield* probe(host, unknown, request)
+  const scanned = slots.map((slot, i) => ({
+    slot,
+    isEmpty: !(known[i] ?? used.has(slot % slotCount))
+  }))
   return ownership.changes === changes ? scanned : []
+}
+
+/** Seeks the request's prefix in slots. Returns the original slots of those that may have it. */
+function* probe(
+  host: Host,
+  slots: readonly number[],
+  request: Request
+): Generator<Wait, Set<number>> {
+  const { slotCount } = host.machine.ownership.space(host.rows)
+  if (slots.length === 0) return new Set()
+  // A range over several slots is read as it is stored, which is under the names' original slots.
+  const originals = slots.map(slot => slot % slotCount)
+  const prefixes = prefixesOf(0, request).map(prefix => prefix.slice(4))
+  const { rows } = yield* readPage(host, {
+    after: slotPrefix(originals[0]!),
+    before: slotPrefix(originals.at(-1)! + 1),
+    maxBytes: pageBytes,
+    filter: key => prefixes.some(prefix => key.startsWith(prefix, 4)),
+    probes: originals.flatMap(slot => rangesOf(slot, request))
+  })
+  return new Set(rows.map(([key]) => slotRowName(key).slot))
 }
 
 function listedGroup({ machine, rows }: Host, { slot, id }: SlotRowName): string | undefined {

@@ -10,6 +10,7 @@ import { accountIdOf, invitationOf } from '../state/account-id.ts'
 import type { Registration } from '../state/presence.ts'
 import { userCommands } from '../state/user-commands.ts'
 import { Contacts } from './contacts.ts'
+import { GroupSlots } from './group-slots.ts'
 import type { Leases } from './leases.ts'
 import type { LockOutNotices } from './lock-out-notices.ts'
 import { unbanRefusal } from './retired-uids.ts'
@@ -24,6 +25,7 @@ interface Ports extends Term {
 export function userHandlers(term: Ports) {
   const { leases } = term
   const contacts = new Contacts(term)
+  const groupSlots = new GroupSlots(term)
   return {
     REGISTER: {
       admit: request => atConnection(term, request),
@@ -85,7 +87,7 @@ export function userHandlers(term: Ports) {
     },
     NAMES: {
       admit: request => atSlot(term, request, request.payload.slot),
-      steps: ({ payload }) => slotNames(term, payload)
+      steps: ({ payload }) => slotNames(term, groupSlots, payload)
     }
   } satisfies Partial<HandlerTable>
 }

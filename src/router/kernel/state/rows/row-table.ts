@@ -33,6 +33,8 @@ const baseRowBytes = 320
  */
 abstract class RowTable<T extends Row> implements RowCache {
   readonly reportsChanges = true
+  /** Called with the key of each row that `flush` puts. It must not change any row. */
+  onPut: ((key: string) => void) | undefined
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
   readonly #work: RowWork
@@ -116,6 +118,7 @@ abstract class RowTable<T extends Row> implements RowCache {
       row.dirty = false
       if (this.kind.extraBytes !== undefined) this.#measure(row)
       rows.put(row.key, live)
+      this.onPut?.(row.key)
     }
     this.#lastDirty = undefined
   }
