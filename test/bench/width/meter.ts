@@ -41,13 +41,18 @@ export async function calmDown(world: World): Promise<void> {
   }
 }
 
-export async function measure(world: World, job: Job, bystander = 'bystander'): Promise<Cost> {
+export async function measure(
+  world: World,
+  job: Job,
+  bystander: string | false = 'bystander'
+): Promise<Cost> {
   const pids = pidsOf(world)
   const startMiB = memoryMiBOf(pids)
   let peakMiB = startMiB
   const waits: Promise<number>[] = []
   const timer = setInterval(() => {
     peakMiB = Math.max(peakMiB, memoryMiBOf(pids))
+    if (bystander === false) return
     const sentMs = performance.now()
     const sent = world.logic.append({ uid: bystander, to: 'friend', body: 'still there?' })
     waits.push(sent.then(() => performance.now() - sentMs).catch(() => Number.POSITIVE_INFINITY))

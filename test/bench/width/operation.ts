@@ -11,14 +11,16 @@ export interface Operation {
   readonly name: string
   readonly via: Interface
   readonly unit: string
-  /** The user whose sends are timed meanwhile. By default, it is one who is not involved. */
-  readonly bystander?: string
+  /** The user whose sends are timed meanwhile, or false. By default, one who is not involved. */
+  readonly bystander?: string | false
   /** Whether it deletes the team's history, so that later operations need a new cluster. */
   readonly isDestructive?: boolean
   /** If all chosen operations have this, the team's history is not imported. */
   readonly needsNoTeam?: boolean
   /** Whether it runs in a cluster with a PostgreSQL archive, whose CPU time is not included. */
   readonly needsArchive?: boolean
+  /** The size of what the operation transfers. This is read after the job, and is not timed. */
+  sizeBytes?(world: World): Promise<number>
   /** Creates what the job needs. This is not measured. */
   prepare(world: World): Promise<Job>
 }
@@ -38,15 +40,16 @@ export const local: Excuse = { excuse: 'sends no request of its own' }
 /**
  * An operation that makes the same call `world.calls` times, after a warm-up.
  * @param callOf prepares one call. It gets a name that nothing in the cluster has yet.
+ * @param isSlow whether a call takes as long as a hundred usual ones, as starting the CLI does.
  */
 export function repeated(
   name: string,
   via: Interface,
-  callOf: (world: World, fresh: string) => Promise<() => unknown>
+  callOf: (world: World, fresh: string) => Promise<() => unknown>,
+  isSlow = via === 'CLI'
 ): Operation {
   async function prepare(world: World): Promise<Job> {
-    // Starting the CLI takes as long as a hundred calls through another interface.
-    const count = via === 'CLI' ? Math.ceil(world.calls / 20) : world.calls
+    const count = isSlow ? Math.ceil(world.calls / 20) : world.calls
     for (let i = 0; i < count >> 2; i++) await (await callOf(world, world.freshName()))()
     const calls: (() => unknown)[] = []
     while (calls.length < count) calls.push(await callOf(world, world.freshName()))

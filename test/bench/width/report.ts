@@ -2,6 +2,7 @@ import { print, tableLines } from '@ringset/operations/terminal'
 import type { Cost } from './meter.ts'
 import { inArchiveSuffix, type Operation } from './operation.ts'
 import { labelOf } from './operations.ts'
+import { amongFew, amongMany } from './tenants.ts'
 
 export interface Result extends Pick<Operation, 'name' | 'via' | 'unit'> {
   readonly size: number
@@ -9,6 +10,7 @@ export interface Result extends Pick<Operation, 'name' | 'via' | 'unit'> {
   /** An operation has either a cost or an error. */
   readonly cost?: Cost
   readonly error?: string
+  readonly sizeBytes?: number | undefined
 }
 
 type Time = 'cpuMs' | 'wallMs'
@@ -55,6 +57,13 @@ export function printReport(results: readonly Result[]): void {
     )
     const ratio = figure(perUnit(archived, 'wallMs') / perUnit(stored, 'wallMs'))
     if (archived) print(`${stored.name}, size ${stored.size}: ${ratio} times the archive's speed`)
+  }
+  for (const many of own.filter(({ name }) => name.endsWith(amongMany))) {
+    const what = many.name.slice(0, -amongMany.length)
+    const few = own.find(({ name }) => name === what + amongFew)
+    const ratio = figure(perUnit(many, 'cpuMs') / perUnit(few, 'cpuMs'))
+    const bytes = many.sizeBytes ? `, ${many.sizeBytes} bytes instead of ${few?.sizeBytes}` : ''
+    if (few) print(`${many.name}: ${ratio} times the CPU time${bytes}`)
   }
   for (const result of results.filter(({ error }) => error)) {
     print(

@@ -104,12 +104,13 @@ async function run(
 async function attempt(
   world: World,
   operation: Operation
-): Promise<Pick<Result, 'cost' | 'error'>> {
+): Promise<Pick<Result, 'cost' | 'sizeBytes' | 'error'>> {
   try {
     const startMs = performance.now()
     const job = await inTime(world, operation.prepare(world))
     if (performance.now() - startMs > 500) await calmDown(world)
-    return { cost: await measure(world, () => inTime(world, job()), operation.bystander) }
+    const cost = await measure(world, () => inTime(world, job()), operation.bystander)
+    return { cost, sizeBytes: await operation.sizeBytes?.(world) }
   } catch (error) {
     return { error: String(error).replace(/\s+/g, ' ').slice(0, 300) }
   }
