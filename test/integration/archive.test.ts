@@ -8,6 +8,7 @@ import { SearchQuery } from '@ringset/protocol/features'
 import { compileTable } from '@ringset/routing-table/codec'
 import { RouterArchive } from '@ringset/services/adapters'
 import { ArchiveSink } from '@ringset/services/events'
+import pMap from 'p-map'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { BotReceiver } from '../support/bot-receiver.ts'
@@ -71,6 +72,21 @@ async function textsOf(uid: string, session: string, at = site): Promise<string[
     .filter(text => text !== 'filler')
 }
 
+/** Holds the migration of search keys back, until the client or the test ends. */
+async function holdMigration(): Promise<pg.Client> {
+  const holder = new pg.Client(postgres.url)
+  onTestFinished(() => holder.end())
+  await holder.connect()
+  await holder.query(`SELECT pg_advisory_lock(hashtext('ringset rekeying ringset'))`)
+  return holder
+}
+
+async function migrateSome(): Promise<void> {
+  const table = await site.cluster.newestTable()
+  const sink = new ArchiveSink(site.cluster.cluster.config.events.sinks[0]!, () => table)
+  await sink.upkeep().finally(() => sink.close())
+}
+
 it('the search keys of version 5.0.0 are migrated, and results are complete meanwhile', async () => {
   const ann = await site.client('ann')
   const session = p2pSession('ann', 'zoe')
@@ -92,23 +108,54 @@ it('the search keys of version 5.0.0 are migrated, and results are complete mean
     return (await postgres.query('SELECT FROM ringset.messages WHERE word_keys && $1', [keys]))
       .length
   }
-  // This lock holds the migration back.
-  const holder = new pg.Client(postgres.url)
-  await holder.connect()
-  await holder.query(`SELECT pg_advisory_lock(hashtext('ringset rekeying ringset'))`)
-  await holder.query('DELETE FROM ringset.rekeying')
-  for (const text of Object.values(texts)) {
-    const keys = new SearchQuery(text).formerKeys()
-    await holder.query('UPDATE ringset.messages SET word_keys = $2 WHERE text = $1', [text, keys])
+  const storeFormerKeys = async (): Promise<void> => {
+    for (const text of Object.values(texts)) {
+      const values = [text, new SearchQuery(text).formerKeys()]
+      await postgres.query('UPDATE ringset.messages SET word_keys = $2 WHERE text = $1', values)
+    }
+    expect(await countKeyed()).toBe(0)
   }
-  expect(await countKeyed()).toBe(0)
+  const holder = await holdMigration()
+  await storeFormerKeys()
+  await holder.query('TRUNCATE ringset.rekeying, ringset.rekeying_queue')
   await expectAllFound()
   await holder.end()
-  const table = await site.cluster.newestTable()
-  const sink = new ArchiveSink(site.cluster.cluster.config.events.sinks[0]!, () => table)
-  onTestFinished(() => sink.close())
-  await poll(() => sink.upkeep().then(countKeyed)).toBe(4)
+  await poll(() => migrateSome().then(countKeyed)).toBe(4)
   await expectAllFound()
+
+  // A node of 5.0.0 writes these rows after the pass has ended.
+  const late = await holdMigration()
+  await storeFormerKeys()
+  await expectAllFound()
+  await late.end()
+  await poll(() => migrateSome().then(countKeyed)).toBe(4)
+  await expectAllFound()
+})
+
+it('a search pages through any number of messages whose keys are not migrated', async () => {
+  const ann = await site.client('ann')
+  const group = 'orders'
+  const session = `group/${group}`
+  await ann.group(group).create({ members: ['zoe'] })
+  const { msgid: edited } = await ann.send(session, 'no order yet')
+  // The large messages exceed a page's bytes, and the others its rows.
+  const large = 'long '.repeat(3_000)
+  const texts = Array.from({ length: 2_300 }, (_, n) =>
+    n % 1_100 === 0 ? `ORD0815 of ${n}` : n < 100 ? large : 'other'
+  )
+  const backend = site.cluster.logicClient({ deadlineMs: withinMs })
+  await pMap(texts, body => backend.append({ uid: 'ann', session, body }), { concurrency: 50 })
+  await ann.edit(session, edited, 'ORD0815 at last')
+  await archiveAll(session)
+  const holder = await holdMigration()
+  await holder.query('DELETE FROM ringset.rekeying')
+  await holder.query(`UPDATE ringset.messages SET word_keys = '{1}' WHERE text LIKE 'ORD0815%'`)
+
+  expect(await ann.search('815', { in: session })).toMatchObject({
+    messages: ['of 2200', 'of 1100', 'of 0', 'at last'].map(end => ({ text: `ORD0815 ${end}` })),
+    next: undefined,
+    partial: false
+  })
 })
 
 it('a bot gets the messages that were archived while its receiver was down', async () => {

@@ -27,7 +27,7 @@ export async function searchArchive(
   await checkRanges(snapshot, ranges.map(lastArchived))
   const gaps = await gapsIn(sql, ranges)
   const unmigrated = await findUnmigrated(sql, query)
-  const hasGaps = unmigrated.isPartial || gaps.some(({ state }) => state !== 'deleted')
+  const hasGaps = gaps.some(({ state }) => state !== 'deleted')
   const archivedTo = isOwn
     ? await newestRows(snapshot, [...new Set(ranges.map(({ session }) => session))])
     : new Map(ranges.map(({ session, first }) => [session, first - 1]))
@@ -44,7 +44,7 @@ export async function searchArchive(
     candidates[n - 1]![target === 0 ? 'messages' : 'amendments'].push(encoded)
   }
   const isComplete = candidates.length === found.length && found.length < query.limit
-  return { archivedTo, candidates, isComplete, hasGaps }
+  return { archivedTo, candidates, isComplete, hasGaps, examinedTo: unmigrated.examinedTo }
 }
 
 /**

@@ -32,11 +32,13 @@ const answerMs = 2_000
 /** The idle transaction timeout, after which the server releases the locks of a stalled node. */
 const idleMs = 30_000
 
+/** The setting `ringset.search_keys` tells a write from one of version 5.0.0: see rekeying.ts. */
 const modes = {
   read: 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY',
   write: `BEGIN ISOLATION LEVEL READ COMMITTED;
     SELECT set_config('synchronous_commit', 'on', true)
-    WHERE current_setting('synchronous_commit') = 'off'`
+    WHERE current_setting('synchronous_commit') = 'off';
+    SET LOCAL ringset.search_keys = 'current'`
 } as const
 
 /**

@@ -75,11 +75,27 @@ const migrations: readonly (readonly string[])[] = [
   ],
   [
     `CREATE TABLE IF NOT EXISTS rekeying (
-      pass integer PRIMARY KEY,
+      one boolean PRIMARY KEY DEFAULT true CHECK (one),
       conversation text NOT NULL DEFAULT '',
       msgid bigint NOT NULL DEFAULT 0,
       is_done boolean NOT NULL DEFAULT false
-    )`
+    )`,
+    `CREATE TABLE IF NOT EXISTS rekeying_queue (
+      id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+      conversation text NOT NULL,
+      msgid bigint NOT NULL
+    )`,
+    'CREATE INDEX IF NOT EXISTS rekeying_by_place ON rekeying_queue (conversation, msgid)',
+    `CREATE OR REPLACE FUNCTION queue_rekeying() RETURNS trigger LANGUAGE plpgsql
+      SET search_path FROM CURRENT AS $$ BEGIN
+        INSERT INTO rekeying_queue (conversation, msgid) VALUES (NEW.conversation, NEW.msgid);
+        RETURN NULL;
+      END $$`,
+    'DROP TRIGGER IF EXISTS former_keys ON messages',
+    `CREATE TRIGGER former_keys AFTER INSERT OR UPDATE OF word_keys ON messages FOR EACH ROW
+      WHEN (NEW.word_keys IS NOT NULL
+        AND current_setting('ringset.search_keys', true) IS DISTINCT FROM 'current')
+      EXECUTE FUNCTION queue_rekeying()`
   ]
 ]
 
@@ -95,7 +111,8 @@ const tables = [
   'disappearances',
   'replies',
   'abandoned_messages',
-  'rekeying'
+  'rekeying',
+  'rekeying_queue'
 ]
 
 /** Throws ARCHIVE_UNSUITABLE unless the server can store every message durably. */

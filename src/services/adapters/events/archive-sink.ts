@@ -2,33 +2,30 @@ import type { SinkConfig } from '@ringset/control/config'
 import { breakAt } from '@ringset/protocol'
 import type { JournalEvent, SinkProgress } from '@ringset/protocol/packets'
 import type { SessionRange } from '@ringset/router'
-import { featureLevels } from '@ringset/routing-table'
 import { Archive } from '../archive/archive.ts'
 import { recordGaps } from '../archive/gaps.ts'
 import { type Decoded, decoded, putRows, reclaimSome, rowOf } from '../archive/message-rows.ts'
 import type { Identity } from '../archive/owner.ts'
 import { advancePositions } from '../archive/positions.ts'
-import { passes, rekeySome } from '../archive/rekeying.ts'
+import { rekeySome } from '../archive/rekeying.ts'
 import { schemaVersion } from '../archive/schema.ts'
 import { storeMessages } from '../archive/store-messages.ts'
 import type { Sink } from './sink.ts'
 
 /** One round of upkeep lasts this long. The exporter starts one at each renewal of its lease. */
 const upkeepMs = 500
-/** How often a pass that has ended is checked, because the database may have been replaced. */
+/** How often a finished migration is checked, because a node of 5.0.0 may have written since. */
 const recheckMs = 60_000
 
-type Cluster = () => (Identity & { readonly level?: number }) | undefined
+type Cluster = () => Identity | undefined
 
 /** Writes the messages of all kinds to the archive, in one transaction with their positions. */
 export class ArchiveSink implements Sink {
   readonly #archive: Archive
   readonly #schema: string
-  readonly #cluster: Cluster
-  #ended = { pass: 0, atMs: 0 }
+  #upkeepAtMs = 0
 
   constructor(config: SinkConfig, cluster: Cluster) {
-    this.#cluster = cluster
     this.#archive = new Archive(config, cluster)
     this.#schema = config.schema
   }
@@ -71,13 +68,11 @@ export class ArchiveSink implements Sink {
 
   /** Migrates the search keys: see rekeying.ts. */
   async upkeep(): Promise<void> {
-    const isFinal = (this.#cluster()?.level ?? 0) >= featureLevels.searchTerms
-    const pass = isFinal ? passes.afterFinalization : passes.first
     const startMs = performance.now()
-    if (this.#ended.pass === pass && startMs < this.#ended.atMs + recheckMs) return
+    if (startMs < this.#upkeepAtMs) return
     while (performance.now() < startMs + upkeepMs) {
-      const state = await this.#archive.write(sql => rekeySome(sql, pass))
-      if (state === 'done') this.#ended = { pass, atMs: startMs }
+      const state = await this.#archive.write(rekeySome)
+      if (state === 'done') this.#upkeepAtMs = startMs + recheckMs
       if (state !== 'more') return
     }
   }

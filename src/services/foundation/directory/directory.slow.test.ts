@@ -2,11 +2,12 @@ import { RingsetError } from '@ringset/base'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { pngOf } from '@ringset/test/support/pictures.ts'
 import * as fc from 'fast-check'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { RecordPort } from '../records/collection.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
 import { Directory } from './directory.ts'
 import { checkedHandle, handlesFor } from './names.ts'
+import { PeopleIndex } from './people-index.ts'
 import { checkedPicture } from './pictures.ts'
 import type { TermEra } from './term-migration.ts'
 
@@ -406,18 +407,37 @@ describe('the search terms of version 5.0.0', () => {
     expect([...world.store.stored.values()].filter(({ dueAtMs }) => dueAtMs > 0)).toEqual([])
   })
 
-  it('make a search for an emoji partial, until they are migrated', async () => {
+  it.each([
+    ['Team 🚀', '🚀'],
+    ['Team 🚀', 'team 🚀'],
+    ['Auf\u200clage Nord', 'auflage'],
+    ['Auf\u200clage Nord', 'nord aufl'],
+    ['علی\u200cرضا', 'عليرضا'],
+    ['Oʻzbek Teatri', "o'zbek"],
+    ['Zz 𝟎𝟎𝟒𝟕', '47'],
+    [`${'z'.repeat(58)} A047`, '047']
+  ])('hide nobody: %s is found by %s', async (name, text) => {
     const upgrade = { era: 'upgrading' as TermEra }
-    const { directory, startMigration, runTasks } = setUp(upgrade)
-    await directory.ensure({ uid: 'team', name: 'Team 🚀' })
-    expect(await directory.search('', '🚀')).toEqual({ profiles: [], isPartial: true })
-    upgrade.era = 'upgraded'
-    await startMigration()
-    await runTasks()
-    expect(await directory.search('', '🚀')).toMatchObject({
-      profiles: [{ uid: 'team' }],
-      isPartial: false
-    })
+    const { directory } = await filled(upgrade)
+    await directory.ensure({ uid: 'wanted' })
+    await directory.update('wanted', { name })
+    for (upgrade.era of ['upgrading', 'upgraded'] as const) {
+      const found = await directory.search('', text)
+      expect(found).toMatchObject({ profiles: [{ uid: 'wanted' }], isPartial: false })
+    }
+  })
+
+  it('hide nobody among many people, whose list is read once for many searches', async () => {
+    const { directory } = setUp({ era: 'upgrading' })
+    for (let n = 0; n < 1_100; n++) await directory.ensure({ uid: `u${n}`, name: 'Ann Lee' })
+    await directory.ensure({ uid: 'bond', name: 'Zulu X09907' })
+    const search = () => directory.search('', '9907')
+    const expected = { profiles: [{ uid: 'bond' }], isPartial: false }
+    expect(await search()).toMatchObject(expected)
+    const reads = vi.spyOn(PeopleIndex.prototype, 'list')
+    onTestFinished(() => reads.mockRestore())
+    expect(await Promise.all([search(), search()])).toMatchObject([expected, expected])
+    expect(reads).not.toHaveBeenCalled()
   })
 
   it('are deleted with their profile, even before their migration', async () => {

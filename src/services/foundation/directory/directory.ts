@@ -234,24 +234,27 @@ export class Directory {
   ): Promise<People & { hasMore?: true }> {
     const query = nameWords(text)
     if (query.length === 0) return { profiles: [], isPartial: false }
-    const lookups = await Promise.all([
+    const [indexed, unmigrated] = await Promise.all([
       this.#store.index.find(prefix, query, searchResults + 1),
       this.#migration.findUnmigrated(prefix, text, query, searchResults + 1)
     ])
+    const lookups = [indexed, ...unmigrated]
     const uids = [...new Set(lookups.flatMap(lookup => lookup.uids))]
     let isPartial = lookups.some(lookup => lookup.isPartial)
     const found: Profile[] = []
+    const isMatch = (profile: Profile): boolean =>
+      this.prefixOf(profile.uid) === prefix &&
+      spellingsOf(profile, 'current').some(words => matches(query, words))
+    // More candidates are read only where many of them may be unavailable, or may not match.
+    const goesOn = (): boolean => isPartial || unmigrated.length > 0
     do {
       const read = await readAvailable(uids.splice(0, searchResults), this.#listed)
-      found.push(...read.found)
+      found.push(...read.found.filter(isMatch))
       isPartial ||= read.hasGaps
-    } while (isPartial && uids.length > 0 && found.length < searchResults)
+    } while (goesOn() && uids.length > 0 && found.length < searchResults)
     const isExact = ({ handle }: Profile): number => Number(handle === normalHandle(text.trim()))
     isPartial ||= this.#formerPrefixes(prefix).length > 0
-    const profiles = found
-      .filter(({ uid }) => this.prefixOf(uid) === prefix)
-      .filter(profile => spellingsOf(profile, 'current').some(words => matches(query, words)))
-      .sort((a, b) => isExact(b) - isExact(a))
+    const profiles = found.sort((a, b) => isExact(b) - isExact(a))
     const hasMore = uids.length > 0 || profiles.length > searchResults
     return { profiles: profiles.slice(0, searchResults), isPartial, ...(hasMore && { hasMore }) }
   }

@@ -92,6 +92,9 @@ function termOf(words: readonly string[]): string {
   return [...words.join(' ')].slice(0, termLength).join('').trimEnd()
 }
 
+/** Whether a term may lack the end of its words. */
+export const isCut = (term: string): boolean => [...term].length >= termLength - 1
+
 /** Whether each word of the query is a prefix of one of `words`. */
 export function matches(query: readonly string[], words: readonly string[]): boolean {
   return query.every(wanted => words.some(word => word.startsWith(wanted)))

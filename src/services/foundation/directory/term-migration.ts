@@ -1,18 +1,20 @@
 /*
  * Migrates the people search index from the terms of version 5.0.0. After the finalization, a task
  * walks the list of all people, tenant by tenant, and indexes again those whose terms have changed.
- * Until it has ended, a search also asks for the former terms, and reads the list itself.
+ * Until it has ended, a search also asks for the former terms, and reads the list itself: see
+ * unmigrated-people.ts.
  */
 
 import { RingsetError } from '@ringset/base'
-import { formerNameWords, termsOf as textTerms, wordsOf } from '@ringset/protocol/features'
+import { formerNameWords } from '@ringset/protocol/features'
 import { directoryRecords, type ValueOfCollection } from '@ringset/protocol/records'
 import { featureLevels, hasLevel, type RoutingTable } from '@ringset/routing-table'
 import type { Collection, Item } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { ignoreUnavailable } from '../records/sets.ts'
-import { entriesRead, matches, termsOf } from './people-index.ts'
+import { entriesRead, termsOf } from './people-index.ts'
 import type { ProfileStore } from './profile-store.ts'
+import { UnmigratedPeople } from './unmigrated-people.ts'
 
 type Progress = ValueOfCollection<typeof directoryRecords.termMigration>
 
@@ -25,11 +27,9 @@ export function termEraOf(table: RoutingTable | undefined): TermEra {
 }
 
 const owner = '#people/migration'
-/** The pages of the list that one run of the task migrates, and that one search reads. */
+/** The pages of the list that one run of the task migrates. */
 const pagesMax = 5
 const usersAtOnce = 8
-/** The words that version 5.0.0 may have indexed in another form, or only as part of a word. */
-const changedWord = /^\d|[\p{sc=Arabic}\p{sc=Malayalam}\p{sc=Bengali}]/u
 
 interface TermMigrationOptions {
   readonly records: Records
@@ -42,11 +42,13 @@ interface TermMigrationOptions {
 export class TermMigration {
   readonly #options: TermMigrationOptions
   readonly #progress: Collection<Progress>
+  readonly #unmigrated: UnmigratedPeople
   #isDone = false
 
   constructor(options: TermMigrationOptions) {
     const { records } = options
     this.#options = options
+    this.#unmigrated = new UnmigratedPeople(options.store)
     this.#progress = records.collection(directoryRecords.termMigration)
     records.onDue(this.#progress, task => this.#advance(task))
     records.onLayout(() => this.start())
@@ -89,28 +91,15 @@ export class TermMigration {
       await store.reindex(uid)
   }
 
-  /** Finds the candidates that a lookup of `query` misses, because they are not migrated yet. */
+  /** Looks up the candidates that a lookup of `query` misses, because they are not migrated yet. */
   async findUnmigrated(prefix: string, text: string, query: readonly string[], count: number) {
-    const found = { uids: [] as string[], isPartial: false }
+    if (await this.#hasEnded()) return []
     const former = formerNameWords(text)
     const differs = former.length > 0 && `${former}` !== `${query}`
-    const isChanged = differs || former.length === 0 || query.some(word => changedWord.test(word))
-    if (!isChanged || (await this.#hasEnded())) return found
-    // The query has only emoji, which neither the former terms nor the list contain.
-    if (former.length === 0) return { ...found, isPartial: true }
-    const { index } = this.#options.store
-    if (differs) Object.assign(found, await index.find(prefix, former, count))
-    let after: string | undefined
-    for (let pages = 0; pages < pagesMax; pages++) {
-      const { entries, next, isPartial } = await index.list(prefix, after, entriesRead)
-      for (const { uid, term } of entries) {
-        if (matches(query, wordsOf(textTerms(term)))) found.uids.push(uid)
-      }
-      found.isPartial ||= isPartial
-      after = next
-      if (after === undefined) return found
-    }
-    return { ...found, isPartial: true }
+    return await Promise.all([
+      ...(differs ? [this.#options.store.index.find(prefix, former, count)] : []),
+      this.#unmigrated.find(prefix, query)
+    ])
   }
 
   async #hasEnded(): Promise<boolean> {

@@ -52,6 +52,8 @@ export interface Candidates {
   readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
   /** Whether these are the last candidates. */
   readonly isComplete: boolean
+  /** If set, candidates after this position may be missing, and the next page starts there. */
+  readonly examinedTo?: SearchPosition | undefined
   /** Whether the archive has lost some of the messages that were to be searched. */
   readonly hasGaps: boolean
 }

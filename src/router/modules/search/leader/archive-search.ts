@@ -49,6 +49,7 @@ export class ArchiveSearch {
     page.isPartial ||= found.hasGaps
     const last = found.candidates.at(-1)
     if (!found.isComplete && last !== undefined) page.endAt(last)
+    if (found.examinedTo !== undefined) page.endAt(found.examinedTo)
     const firsts = new Map(archived.map(({ session, first }) => [session, first]))
     const edited = yield* this.#recentlyEdited(archived, found)
     const places = [...found.candidates, ...edited].filter(at => page.covers(at)).sort(compare)
