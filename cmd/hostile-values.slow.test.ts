@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempDisposableSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import type { Run } from '@ringset/test/support/hostile-runs.ts'
 import { root } from '@ringset/test/tidy/files.ts'
 import { expect, it } from 'vitest'
-import type { Run } from '../test/support/hostile-runs.ts'
 import { createProgram, leavesOf } from './program.ts'
 
 const value = "two words'\u001b[2J\u009b\u202e$(end)"

@@ -114,7 +114,9 @@ export class Postgres extends ServerProcess {
 
   /** The archive as SQL. */
   dumpArchive(): Buffer {
-    return execFileSync(`${this.#programs}/pg_dump`, ['--schema=ringset', this.url])
+    return execFileSync(`${this.#programs}/pg_dump`, ['--schema=ringset', this.url], {
+      maxBuffer: 2 ** 28
+    })
   }
 
   /** Runs a script in one transaction. */
