@@ -185,6 +185,22 @@ describe('an alert', { timeout: 6 * stepMs }, () => {
     await follow('will be deleted', 'Roll it back')
     expect(await setting('retention.maxCount')).toBe(0)
   })
+
+  it("about a draining gateway is among the doctor's findings, with a button", async () => {
+    const gateway = async () => (await test.status()).sets[0]!.transfers[0]!
+    const { id } = await gateway()
+    await cli.run('node', 'gateway', 'drain', id, '--force')
+    const button = page.getByRole('button', { name: `Stop draining ${id}` })
+    // The findings are cached for some seconds.
+    await eventually(async () => {
+      const answer = page.waitForResponse(/api\/doctor/)
+      await page.reload()
+      return await (await answer).text()
+    }).toContain('Stop draining')
+    await confirm(page, `Stop draining ${id}`)
+    await button.waitFor({ state: 'detached' })
+    await eventually(async () => (await gateway()).state).not.toBe('draining')
+  })
 })
 
 describe('the console shows', { timeout: 6 * stepMs }, () => {

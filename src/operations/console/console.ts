@@ -73,7 +73,7 @@ class ConsoleService {
   readonly #alerts: Alerts
   readonly #tasks: Tasks
   readonly #timer: NodeJS.Timeout | undefined
-  #doctor: Promise<Finding[]> | undefined
+  #doctor: { readonly findings: Promise<Finding[]>; readonly endedCount: number } | undefined
 
   constructor(place: ConsoleHost) {
     const { config, node } = place.parts
@@ -175,13 +175,17 @@ class ConsoleService {
     }
   }
 
+  /** Diagnoses again after an action, which may have been the remedy of a finding. */
   #findings(): Promise<Finding[]> {
-    this.#doctor ??= this.#diagnose().finally(() => {
+    const { endedCount } = this.#tasks
+    if (this.#doctor?.endedCount === endedCount) return this.#doctor.findings
+    const findings: Promise<Finding[]> = this.#diagnose().finally(() => {
       setTimeout(() => {
-        this.#doctor = undefined
+        if (this.#doctor?.findings === findings) this.#doctor = undefined
       }, doctorMs).unref()
     })
-    return this.#doctor
+    this.#doctor = { findings, endedCount }
+    return findings
   }
 
   async #diagnose(): Promise<Finding[]> {

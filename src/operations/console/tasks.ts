@@ -41,6 +41,8 @@ const runningMax = 16
  * actions end like a command after Ctrl-C: the cluster is consistent, and they can be retried.
  */
 export class Tasks {
+  /** The number of this process's actions that have ended. */
+  endedCount = 0
   readonly #place: ConsoleHost
   readonly #audit: AuditLog
   /** Stop requests from other entry points, keyed by action id. */
@@ -170,6 +172,7 @@ export class Tasks {
       const isExpected = signal.aborted || error instanceof RingsetError
       if (!isExpected) this.#place.parts.log.error('console_failed', { error })
     }
+    this.endedCount++
     clearInterval(heartbeat)
     await this.#audit.write(own.entry)
   }
