@@ -83,6 +83,8 @@ describe('a rollback of the settings', { timeout: 6 * stepMs }, () => {
     const { version } = await settings.get()
     await settings.set({ 'directory.teamName': 'Mistake' })
     await saveWebhook('/added', 'added')
+    // The new row could otherwise take the place of the one that is being clicked.
+    await page.getByRole('button', { name: 'Change added' }).waitFor()
     await press(page, 'Change changed')
     await saveWebhook('/new')
     await removeWebhook('removed')

@@ -107,7 +107,16 @@ export async function replaceWebhook(scene: Scene, name: string, next: Webhook[]
   return result
 }
 
+let lastEdit: Promise<unknown> = Promise.resolve()
+
+/** Edits run one at a time, because each writes the whole list, and would undo a concurrent one. */
 function editList<T>(scene: Scene, name: string, edit: (all: T[]) => T[]): Promise<string> {
+  const result = lastEdit.then(() => editNow(scene, name, edit))
+  lastEdit = result.catch(() => {})
+  return result
+}
+
+function editNow<T>(scene: Scene, name: string, edit: (all: T[]) => T[]): Promise<string> {
   return change(scene, async (operator, comment) => {
     const present = (await operator.get()).settings.find(setting => setting.name === name)
     if (present === undefined) throw new RingsetError('FEATURE_DISABLED')
