@@ -58,6 +58,21 @@ const save = async (_: sdk.Message): Promise<void> => {
   { heading: 'Presence', before: `${client}const showOnline = show`, after: close },
   { heading: 'Browsers', before: 'const show = console.log\nconst showUnsent = console.log' },
   {
+    heading: 'One outbox for all tabs',
+    before: `${client}const stored = new Map<string, string>()
+const localStorage = {
+  get length() { return stored.size },
+  key: (index: number) => [...stored.keys()][index] ?? null,
+  getItem: (key: string) => stored.get(key) ?? null,
+  setItem: (key: string, value: string) => void stored.set(key, value),
+  removeItem: (key: string) => void stored.delete(key)
+}
+const bytesOf = async (_: string) => new Blob(['the plan'])
+const draw = show
+const conversation = client.conversation({ session })`,
+    after: `if (outbox.size !== 2) throw new Error('an entry is missing')\noutbox.close()\n${close}`
+  },
+  {
     heading: 'Reading offline',
     before: `import { MemoryStore } from 'ringset/client'
 const store = new MemoryStore()
