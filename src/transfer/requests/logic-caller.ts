@@ -171,6 +171,8 @@ export class LogicCaller {
   readonly #quotas = new SetQuotas({ retryShare: 0.1, retryFloorPerSecond: 50, retryBurst: 2_000 })
   readonly #sets = new Map<string, SetCalls>()
   readonly #loads: SetLoad[] = []
+  /** The sets that have requests or are overloaded. Only they are ticked. */
+  readonly #active = new Set<SetCalls>()
   /** Size of unanswered messages. */
   #heldBytes = 0
   #sequence = 0
@@ -238,6 +240,11 @@ export class LogicCaller {
     }
     call.isCrowded = isCrowded
     this.#calls.add(call)
+    if (!this.#active.has(set)) {
+      // The time without requests must not count as silence.
+      load.tick(nowMs)
+      this.#active.add(set)
+    }
     quota.pending++
     call.sizeBytes = bytes
     this.#heldBytes += bytes
@@ -402,11 +409,12 @@ export class LogicCaller {
     const nowMs = this.#env.nowMs()
     this.#calls.advance(nowMs, this.#due)
     let delayMs = 0
-    for (const set of this.#sets.values()) {
+    for (const set of this.#active) {
       set.load.tick(nowMs)
       this.#noticeHang(set)
       if (set.deferred.size > 0) this.#startDeferred(set)
       delayMs = Math.max(delayMs, set.load.delayMs)
+      if (set.quota.pending === 0 && !set.load.isOverloaded) this.#active.delete(set)
     }
     this.queueDelayMs = delayMs
     if (nowMs < this.#reportAtMs) return

@@ -47,11 +47,14 @@ interface TargetSet {
 
 /** Drives the leader's outgoing channels to all other sets. */
 export class ChannelSender {
-  hasWork = false
   readonly #term: KernelTerm
   readonly #fence: Fence
   readonly #witness: Witness
   readonly #targets = new Map<string, TargetSet>()
+  /** The channels with items to send. Only they cost time in a turn, however many sets exist. */
+  readonly #unsent = new Set<OutgoingChannel>()
+  /** The targets whose outbox is not empty. */
+  readonly #untrimmed = new Set<TargetSet>()
 
   constructor(term: KernelTerm, { fence, witness }: { fence: Fence; witness: Witness }) {
     this.#fence = fence
@@ -62,19 +65,24 @@ export class ChannelSender {
   start(): void {
     const { machine, rows } = this.#term
     for (const targetSet of machine.channels.targetSets(rows)) {
-      this.#term.damage.run(() => this.#target(targetSet))
+      this.#term.damage.run(() => this.#activate(targetSet))
     }
   }
 
+  get hasWork(): boolean {
+    return this.#unsent.size > 0
+  }
+
   queued(targetSet: string, position: number, session: string, message: Buffer): void {
-    this.#target(targetSet).channel.queued(position, session, message)
+    this.#activate(targetSet).queued(position, session, message)
   }
 
   flush(): void {
     if (isBehind(this.#term)) return
-    for (const { channel } of this.#targets.values()) {
+    for (const channel of this.#unsent) {
       try {
         if (this.#fence.maySendTo(channel.targetSet)) this.#pump(channel)
+        if (channel.isSent) this.#unsent.delete(channel)
       } catch (error) {
         // The item is not skipped, because the next leader may have it.
         this.#term.damage.report(error)
@@ -84,9 +92,12 @@ export class ChannelSender {
   }
 
   tick(nowMs: number): number {
-    for (const target of this.#targets.values()) {
+    const { machine, rows } = this.#term
+    for (const target of this.#untrimmed) {
       this.#trim(target, nowMs)
       this.#ageMs(target)
+      const { acked, last } = machine.channels.outbox(rows, target.channel.targetSet)
+      if (acked === last) this.#untrimmed.delete(target)
     }
     return restMs - (nowMs % restMs)
   }
@@ -115,18 +126,21 @@ export class ChannelSender {
     return Math.round(age.sampleMs(channel.acked, last, env.nowMs()))
   }
 
-  #target(targetSet: string): TargetSet {
-    const known = this.#targets.get(targetSet)
-    if (known !== undefined) return known
-    const channel = new OutgoingChannel(this.#term, this.#term.limits, targetSet)
+  #activate(targetSet: string): OutgoingChannel {
+    const target = this.#targets.get(targetSet) ?? this.#addTarget(targetSet)
+    this.#unsent.add(target.channel)
+    this.#untrimmed.add(target)
+    return target.channel
+  }
+
+  #addTarget(targetSet: string): TargetSet {
     const target = {
-      channel,
+      channel: new OutgoingChannel(this.#term, this.#term.limits, targetSet),
       age: new BacklogAge(),
       trimmedAtMs: this.#term.env.nowMs(),
       trimming: false
     }
     this.#targets.set(targetSet, target)
-    this.hasWork = true
     return target
   }
 
@@ -233,6 +247,8 @@ export class ChannelSender {
 
   #answered(channel: OutgoingChannel, call: SetCall, result: CallResult<'CHANNEL'>): void {
     const nowMs = this.#term.env.nowMs()
+    // Any result but a complete acknowledgement rewinds the channel.
+    this.#unsent.add(channel)
     if (result === 'redirected') channel.rewind(nowMs)
     else if (result === 'failed') channel.failed(nowMs)
     else if (this.#isInOutbox(channel, result.position)) {

@@ -81,6 +81,11 @@ export class OutgoingChannel {
     if (fresh.length < freshMax) fresh.push({ session, message })
   }
 
+  /** Whether every item is in flight or acknowledged. */
+  get isSent(): boolean {
+    return this.sent >= this.#term.machine.channels.outbox(this.#term.rows, this.targetSet).last
+  }
+
   /** The next batch to send now, or undefined. It counts as in flight after `launched`. */
   nextBatch(nowMs: number): { firstPosition: number; items: ChannelItem[] } | undefined {
     const { channelItems } = this.#limits

@@ -52,7 +52,6 @@ const arbitersWitness = ''
 
 /** The state of a WITNESS request to another set. */
 interface Question {
-  hasAnswer: boolean
   failures: number
   /** The time of the next request; infinite while a request is in flight. */
   dueAtMs: number
@@ -79,7 +78,12 @@ export class Fence {
   readonly #warmUp: WarmUp
   readonly #ofArbiters: ArbiterWitness
   readonly #tableCheck: TableCheck
-  readonly #questions = new Map<string, Question>()
+  /** The other sets that have answered in this term, and those that have not. */
+  readonly #answered = new Set<string>()
+  #questions = new Map<string, Question>()
+  /** The epoch of the table from which `#questions` and `#otherCount` were derived. */
+  #listedEpoch = -1
+  #otherCount = 0
   /** The job that logs each witness's newest proof. */
   readonly #proofs = new Map<string, Job>()
   /** The witnesses whose last response contained a mark that is missing from this log. */
@@ -129,7 +133,11 @@ export class Fence {
 
   onTable(): void {
     const era = this.#term.env.table().table?.recovery?.era ?? 0
-    if (era !== this.#era) this.#questions.clear()
+    if (era !== this.#era) {
+      this.#answered.clear()
+      this.#questions.clear()
+      this.#listedEpoch = -1
+    }
     this.#era = era
     this.#update()
   }
@@ -142,8 +150,9 @@ export class Fence {
     }
     const setId = peer.split('/')[1]!
     const question = this.#questions.get(setId)
-    if (question === undefined || question.dueAtMs === Number.POSITIVE_INFINITY) return
-    Object.assign(question, { hasAnswer: false, failures: 0, dueAtMs: 0 })
+    if (this.#answered.delete(setId)) this.#listedEpoch = -1
+    else if (question === undefined || question.dueAtMs === Number.POSITIVE_INFINITY) return
+    this.#questions.set(setId, { failures: 0, dueAtMs: 0 })
     this.tick(this.#term.env.nowMs())
   }
 
@@ -155,7 +164,7 @@ export class Fence {
       if (this.state === 'open') this.#proposeCheck()
       else if (this.state === 'fenced') this.#proposeLift()
     }
-    for (const setId of this.#otherSets()) this.#ask(setId, nowMs)
+    for (const [setId, question] of this.#openQuestions()) this.#ask(setId, question, nowMs)
     this.#ofArbiters.ask(this.#markForArbiters(), this.#isHurried ? firstPauseMs : markReportMs)
     return this.state === 'waiting' ? 0 : restMs
   }
@@ -200,9 +209,7 @@ export class Fence {
    * its copies never mix the messages of two histories.
    */
   maySendTo(setId: string): boolean {
-    if (this.state !== 'open') return false
-    if (this.#questions.get(setId)?.hasAnswer) return true
-    return !this.#otherSets().includes(setId)
+    return this.state === 'open' && !this.#openQuestions().has(setId)
   }
 
   /**
@@ -234,16 +241,24 @@ export class Fence {
     return this.state === 'waiting' && !this.awaitsWitness
   }
 
-  #otherSets(): string[] {
-    const { env, setId } = this.#term
-    const { sets = [] } = env.table().table ?? {}
-    return sets.filter(({ id, state }) => id !== setId && state !== 'lost').map(({ id }) => id)
+  /** The other sets that have not answered. Only a new table makes this visit all sets. */
+  #openQuestions(): ReadonlyMap<string, Question> {
+    const { epoch, table } = this.#term.env.table()
+    if (epoch === this.#listedEpoch) return this.#questions
+    const { sets = [] } = table ?? {}
+    const others = sets.filter(({ id, state }) => id !== this.#term.setId && state !== 'lost')
+    this.#listedEpoch = epoch
+    this.#otherCount = others.length
+    this.#questions = new Map(
+      others
+        .filter(({ id }) => !this.#answered.has(id))
+        .map(({ id }) => [id, this.#questions.get(id) ?? { failures: 0, dueAtMs: 0 }])
+    )
+    return this.#questions
   }
 
-  #ask(setId: string, nowMs: number): void {
-    const question = this.#questions.get(setId) ?? { hasAnswer: false, failures: 0, dueAtMs: 0 }
-    this.#questions.set(setId, question)
-    if (question.hasAnswer || nowMs < question.dueAtMs) return
+  #ask(setId: string, question: Question, nowMs: number): void {
+    if (nowMs < question.dueAtMs) return
     const { env, calls } = this.#term
     const pause = (): void => {
       const failures = this.#isHurried ? 0 : question.failures++
@@ -254,10 +269,13 @@ export class Fence {
       if (result === 'failed') pause()
       else if (result === 'redirected') {
         question.dueAtMs = 0
-        this.#ask(setId, env.nowMs())
+        this.#ask(setId, question, env.nowMs())
       } else {
-        question.hasAnswer = true
-        question.dueAtMs = 0
+        // A question from before a recovery does not count.
+        if (this.#questions.get(setId) === question) {
+          this.#questions.delete(setId)
+          this.#answered.add(setId)
+        }
         this.#check(setId, result.marks)
       }
     })
@@ -325,7 +343,7 @@ export class Fence {
 
   /** The witnesses that have not answered in this term. */
   #silentWitnesses(): string[] {
-    const sets = this.#otherSets().filter(id => !this.#questions.get(id)?.hasAnswer)
+    const sets = [...this.#openQuestions().keys()]
     return this.#ofArbiters.hasAnswered ? sets : [...sets, 'arbiters']
   }
 
@@ -360,7 +378,7 @@ export class Fence {
       return false
     }
     const silent = this.#silentWitnesses()
-    const others = this.#otherSets().length
+    const others = this.#otherCount
     const isAlone = others > 0 && silent.length > others
     // The first witness to answer may not be the one that knows most, so the others get their time.
     if (this.awaitsWitness && !isAlone) this.#waitsUntilMs = env.nowMs() + limits.witnessWaitMs
