@@ -88,6 +88,10 @@ export class Logic implements Role {
 
   start(): void {}
 
+  isDue(): boolean {
+    return this.#route.pending > 0
+  }
+
   tick(): void {
     this.#route.tick()
     this.#announcer.tick()

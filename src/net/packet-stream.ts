@@ -46,10 +46,12 @@ export type TurnEnd = (run: () => void) => void
  */
 export class WriteTurn implements WriterPool {
   readonly #due = new Queue<PacketStream>()
+  readonly #early = new Queue<() => void>()
   #isScheduled = false
   readonly #schedule: TurnEnd
   readonly #spare: ByteWriter[] = []
   readonly #run = (): void => {
+    this.#runEarly()
     this.#isScheduled = false
     this.flush()
   }
@@ -60,12 +62,27 @@ export class WriteTurn implements WriterPool {
 
   add(stream: PacketStream): void {
     this.#due.push(stream)
+    this.#scheduleRun()
+  }
+
+  /** Calls `send` at the end of the turn, in time for its frames to be written with the others. */
+  beforeWrite(send: () => void): void {
+    this.#early.push(send)
+    this.#scheduleRun()
+  }
+
+  #scheduleRun(): void {
     if (!this.#isScheduled) this.#schedule(this.#run)
     this.#isScheduled = true
   }
 
+  #runEarly(): void {
+    while (this.#early.size > 0) this.#early.shift()!()
+  }
+
   /** Writes the collected data now instead of at the end of the turn. */
   flush(): void {
+    this.#runEarly()
     for (let left = this.#due.size; left > 0; left--) this.#due.shift()?.flush()
   }
 

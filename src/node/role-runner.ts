@@ -311,7 +311,7 @@ export class RoleRunner {
     this.#eventMs = 'unread'
     const isWhole = this.#plan.isWhole(this.nowMs())
     for (const role of this.#roles) {
-      if (!isWhole && role.tickRaft === undefined) continue
+      if (isWhole ? this.#plan.skips(role) : role.tickRaft === undefined) continue
       const hosted = this.#hosted.get(role)!
       try {
         if (isWhole) role.tick()

@@ -70,6 +70,11 @@ export interface Role {
   /** The part of `tick` that elections depend on. An idle process mostly calls only this. */
   tickRaft?(): void
   /**
+   * Whether the role has a deadline at this tick. If not, a busy process skips it, but ticks it at
+   * least every `beatMs`. A role without this method gets every tick.
+   */
+  isDue?(): boolean
+  /**
    * How many ticks remain until the role next needs one, assuming no input. A role without this
    * method tolerates skipped ticks.
    */

@@ -75,6 +75,15 @@ describe('the ticks of a process', () => {
     expect(plan.isWhole(1_460)).toBe(true)
   })
 
+  it('reach a role without a deadline only at each heartbeat, although the process is busy', () => {
+    const plan = new TickPlan(tickMs, 500)
+    const times = [960, 980, 1_000, 1_020, 1_040, 1_060]
+    const ticksOf = (role: Role) => times.filter(nowMs => plan.isWhole(nowMs) && !plan.skips(role))
+    expect(ticksOf({ ...follower[0]!, isDue: () => false })).toEqual([960, 1_040])
+    expect(ticksOf({ ...follower[0]!, isDue: () => true })).toEqual(times)
+    expect(ticksOf(follower[0]!)).toEqual(times)
+  })
+
   it('are regular again as soon as there is work', () => {
     const plan = idlePlan(follower)
     plan.schedule(1_000, follower)

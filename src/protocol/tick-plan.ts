@@ -14,6 +14,8 @@ const pauseMaxMs = 95
  * heartbeat interval.
  */
 const wholeTickMs = 240
+/** The interval at which a busy process ticks the roles without a deadline: one heartbeat. */
+const beatMs = 80
 /** A longer gap between two full ticks means that the process stalled. */
 export const stallMs = 400
 
@@ -39,6 +41,9 @@ export class TickPlan {
   readonly #tickMs: number
   readonly #wholeTickMs: number
   #period = -1
+  #beat = -1
+  /** Whether the current tick is the first of its beat. */
+  #isBeat = true
   readonly #busyTicksMax: number
   #busyTicks = 0
   /** When the next tick is due. */
@@ -76,8 +81,16 @@ export class TickPlan {
   isWhole(nowMs: number): boolean {
     const period = Math.floor((nowMs + this.#tickMs / 2) / this.#wholeTickMs)
     const isNew = period !== this.#period
+    const beat = Math.floor((nowMs + this.#tickMs / 2) / beatMs)
     this.#period = period
+    this.#isBeat = isNew || beat !== this.#beat
+    this.#beat = beat
     return isNew || !this.isIdle
+  }
+
+  /** Whether a whole tick leaves out this role, so that its cost follows the roles with work. */
+  skips(role: Role): boolean {
+    return !this.#isBeat && role.isDue?.() === false
   }
 
   /** Whether all roles have been without work for a second. */

@@ -84,7 +84,9 @@ export const featureLevels = {
   /** Groups have labels, and one change can cover labels, settings and members. */
   groupLabels: 12,
   /** An import marks the conversations to which it may upload without the usual check. */
-  importTargets: 12
+  importTargets: 12,
+  /** The Raft groups of a process send their small messages to a peer in one frame. */
+  sharedRaftFrames: 12
 } as const
 
 /**

@@ -288,6 +288,10 @@ export class FakeReplica implements ReplicaApi {
     this.stepped.push(message)
   }
 
+  isDue(): boolean {
+    return true
+  }
+
   ticksToNext(): number {
     return 1
   }

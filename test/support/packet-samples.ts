@@ -206,6 +206,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   TABLE: empty,
   LINK_PING: empty,
   LINK_PONG: empty,
+  LINK_RAFT: { items: [{ to: 1, from: 2, term: 0, data: Buffer.alloc(4) }] },
   LINK_PROBE: { via: 'n3', padding: Buffer.alloc(4) },
   CONNECT: {
     token: 'rs1.YW5u.1900000000000.MAC',

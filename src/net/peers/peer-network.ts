@@ -403,6 +403,7 @@ export class PeerNetwork implements LinkHost {
   }
 
   async #close(): Promise<void> {
+    this.#turn.flush()
     this.#local.stop()
     this.#dialers.stop()
     this.paths.stop()
@@ -502,7 +503,7 @@ export class PeerNetwork implements LinkHost {
       return known
     }
     const context = link.peer?.role === 'instance' ? this.#keyLinks!.context : this
-    const process = new PeerProcess(key, link.bootId, link, context)
+    const process = new PeerProcess(key, link.bootId, link, context, this.#turn)
     this.#processes.set(key, process)
     // A new process has the node's address, so the old one has exited.
     if (known !== undefined) this.#drop(known, true)

@@ -2,10 +2,11 @@ import type { Metrics } from '@ringset/base'
 import { type Congestion, LinkWindow } from '@ringset/limits'
 import { type CarryMode, type EndpointId, type NodePlace, TableCarrier } from '@ringset/protocol'
 import { isUrgent, linkIndex, type Packet, packet, priorities } from '@ringset/protocol/packets'
-import type { TableKeeper } from '@ringset/routing-table'
+import { featureLevels, hasLevel, type TableKeeper } from '@ringset/routing-table'
 import { packetMetrics } from '../packet-metrics.ts'
-import type { PacketStream } from '../packet-stream.ts'
+import type { PacketStream, WriteTurn } from '../packet-stream.ts'
 import type { PeerLimits } from './peer-limits.ts'
+import { mayShareFrame, RaftFrames } from './raft-frames.ts'
 import { RoundTrips } from './round-trips.ts'
 
 export interface AnnouncedEndpoint {
@@ -84,9 +85,17 @@ export class PeerProcess {
   #window: { readonly link: ProcessLink; readonly window: LinkWindow } | undefined
   readonly #nowMs = (): number => this.#context.nowMs()
   readonly #context: SendContext
+  readonly #raftFrames: RaftFrames
   #rival: Rival | undefined
 
-  constructor(key: string, bootId: number, link: ProcessLink, context: SendContext) {
+  constructor(
+    key: string,
+    bootId: number,
+    link: ProcessLink,
+    context: SendContext,
+    turn: WriteTurn
+  ) {
+    this.#raftFrames = new RaftFrames(turn, frame => this.sendOwn(frame))
     this.key = key
     this.bootId = bootId
     this.sending = link
@@ -186,6 +195,10 @@ export class PeerProcess {
       link.isUsed ||= isUse(sent)
       const { carrier } = this
       const view = keeper.view()
+      if (mayShareFrame(sent) && hasLevel(view.table, featureLevels.sharedRaftFrames)) {
+        this.#raftFrames.add(sent, to, from)
+        return true
+      }
       const table = carrier.attachment(view)
       if (table !== undefined && stream.send(sent, to, from, view, limits.frameBytes, table)) {
         carrier.attached(view.epoch)

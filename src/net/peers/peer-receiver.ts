@@ -22,6 +22,7 @@ import { isDelta } from '@ringset/routing-table/codec'
 import type { TableArrival } from './hop-trace.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
+import { frameOf } from './raft-frames.ts'
 
 /** The packets that an instance with only an API key may send, besides its offers. */
 const instanceKinds: ReadonlySet<KindName> = new Set<KindName>([
@@ -169,6 +170,11 @@ export class PeerReceiver {
         return true
       case 'LINK_PONG':
         if (link.trusted) process.onPong(link, received)
+        return true
+      case 'LINK_RAFT':
+        for (const item of received.payload.items) {
+          this.#deliver(process, link, frameOf(received, item))
+        }
         return true
       case 'TABLE_PULL':
         process.carrier.onPull()

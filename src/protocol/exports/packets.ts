@@ -131,6 +131,7 @@ export {
   type Signal,
   session,
   sessionState,
+  sharedRaftLimits,
   signalPieceBytes,
   signInIds,
   signInLimits,

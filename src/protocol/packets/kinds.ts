@@ -58,6 +58,7 @@ import {
   session,
   sessionRange,
   sessionState,
+  sharedRaftLimits,
   shown,
   slotParts,
   startMs,
@@ -168,6 +169,16 @@ export const kinds = {
    * ones.
    */
   LINK_PROBE: kind(9, struct({ via: text(hardLimits.nameBytes), padding: blob(8_192) })),
+  /** Several small, urgent RAFT packets. Each item has the fields of their headers that differ. */
+  LINK_RAFT: kind(
+    10,
+    struct({
+      items: list(
+        struct({ to: u8(), from: u8(), term: uint(), data: blob(sharedRaftLimits.dataBytes) }),
+        sharedRaftLimits.items
+      )
+    })
+  ),
 
   // Client and transfer
   CONNECT: kind(

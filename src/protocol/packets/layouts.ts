@@ -21,6 +21,9 @@ import { groupLimits, groupSummary, msgidRange } from './group-layouts.ts'
 import { cursorCodec, messageCodec, pageCodec, storedMessageCodec } from './message-codecs.ts'
 import { headerField } from './message-header.ts'
 
+/** The limits of LINK_RAFT: its items, and the size of each. */
+export const sharedRaftLimits = { items: 256, dataBytes: 128 } as const
+
 /** Hard limits of packet fields; configured limits may only be smaller. */
 export const hardLimits = {
   /**

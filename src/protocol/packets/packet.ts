@@ -132,6 +132,7 @@ export function isUrgent({ kind, priority }: Packet): boolean {
   switch (kind) {
     case 'RAFT':
       return priority === priorities.urgent
+    case 'LINK_RAFT':
     case 'RENEW':
     case 'RENEW_OK':
     case 'ANNOUNCE':

@@ -63,6 +63,8 @@ export interface ReplicaOptions {
    * a second.
    */
   queueMs?(id: ReplicaId): number
+  /** The fraction of its recent time in which this process waited for a CPU. Default: 0. */
+  cpuWait?(): number
   /**
    * The bytes that may be in flight to another replica, for a host that measures its links. A
    * leader calls this in every tick. Default: no limit.
@@ -216,6 +218,8 @@ export interface ReplicaApi {
   tick(): void
   /** How many ticks remain until the replica next needs one, assuming no input. */
   ticksToNext(): number
+  /** Whether that time has come. A host with many replicas may call this instead of most ticks. */
+  isDue(): boolean
   /**
    * Reports that a peer became reachable or unreachable. `refused` means that its process has
    * certainly stopped, so an election can start early.

@@ -545,6 +545,15 @@ class Replica implements ReplicaApi {
     this.#damage.tick(nowMs)
   }
 
+  isDue(): boolean {
+    const nowMs = this.#options.clock.nowMs()
+    // One more, because the host may call this slightly before the time of a tick.
+    if (this.#grid.behind(nowMs) + 1 >= this.ticksToNext()) return true
+    // A skipped tick is no stall.
+    this.#timeouts.starvation.tick(nowMs)
+    return false
+  }
+
   ticksToNext(): number {
     const sends = this.#sender.logNeededFrom() !== Number.POSITIVE_INFINITY
     if (sends || this.#gate.waiting) return 1

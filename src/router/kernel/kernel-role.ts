@@ -243,6 +243,11 @@ export class KernelRole<Term extends KernelPorts & KernelShares> implements Role
     this.#host.warmUp.follows(follows ? this.#replica.term() : 0, this.#env.nowMs())
   }
 
+  /** A follower that hears its leader needs no tick between two heartbeats. */
+  isDue(): boolean {
+    return this.#isLeader() || this.#elections.hasWork || this.#replica.isDue()
+  }
+
   ticksToNext(): number {
     return this.#replica.ticksToNext()
   }

@@ -441,9 +441,9 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.marks.ticks++
     const isWhole = this.#ticks.isWhole(this.nowMs())
     for (const role of this.roles.values()) {
+      if (isWhole ? this.#ticks.skips(role) : role.tickRaft === undefined) continue
       if (isWhole) role.tick()
-      else if (role.tickRaft !== undefined) role.tickRaft()
-      else continue
+      else role.tickRaft!()
       this.#dirty.add(role)
     }
   }
