@@ -14,6 +14,21 @@ function leadership({ nodes }: World): { leads: number[]; terms: number } {
   return { leads: led.map(own => own.length), terms }
 }
 
+it('a node that leads 16 sets shares them out after one wait', () => {
+  let leads: number[] = []
+  play({ seed: 1, seconds: 9, world: { ...world, sets: 16, tickMs: 50 } }, world => {
+    world.kernel.schedule(3_000, () => {
+      for (const { group, api } of world.nodes.flatMap(({ replicas }) => replicas))
+        if (group !== 'arbiter' && api.leading()) api.handOverLeadership(1)
+    })
+    // Ten transfers follow one another, each at the next check of its set.
+    world.kernel.schedule(3_000 + balanceAfterMs + 10 * 400, () => {
+      leads = leadership(world).leads
+    })
+  })
+  expect(leads.toSorted()).toEqual([5, 5, 6])
+})
+
 describe('three nodes with three sets', () => {
   it('lead one set each, even after a failure, but not while a node fails repeatedly', () => {
     const seen: ReturnType<typeof leadership>[] = []

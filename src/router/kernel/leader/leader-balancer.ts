@@ -19,14 +19,24 @@ const backoffMax = 32
 /** The backoff resets after this multiple of `afterMs` passes without a leadership transfer. */
 const forgetAfter = 4 * backoffMax
 
+interface Choice {
+  /** The replicas that should rather lead the set, the best first. */
+  readonly better: readonly number[]
+  /** False while it is the turn of another set of this node. The wait runs meanwhile. */
+  readonly mayMove: boolean
+}
+
+const noChoice: Choice = { better: [], mayMove: false }
+const only = (replicaId: number): Choice => ({ better: [replicaId], mayMove: true })
+
 /** Outlives the term, because each transfer ends one. */
 const newBackoff = () => ({ factor: 1, handedOverAtMs: Number.NEGATIVE_INFINITY })
 
 /**
  * Spreads the leaders of sets that share nodes. A node transfers leadership of one set to another
  * node that leads at least two sets fewer. Each such step reduces the imbalance, so balancing
- * terminates. Sets that share only machines follow `planLeaders`. The home site of a set has
- * priority.
+ * terminates. All its sets wait at the same time, so a large imbalance takes one wait, too. Sets
+ * that share only machines follow `planLeaders`. The home site of a set has priority.
  */
 export class LeaderBalancer implements Task {
   readonly #term: KernelTerm
@@ -42,18 +52,20 @@ export class LeaderBalancer implements Task {
     const { env, replica, setId } = this.#term
     const options = this.#options
     const backoff = this.#term.lasting(newBackoff)
-    /** The replica that every check since `sinceMs` has chosen as the better leader. */
-    let chosen: number | undefined
-    for (let sinceMs = 0; ; yield checkEveryMs) {
+    /** The better leaders, each with the time since which every check has found it so. */
+    let candidates = new Map<number, number>()
+    for (; ; yield checkEveryMs) {
       if (options === undefined || options.afterMs === 0) continue
       const nowMs = env.nowMs()
-      const better = this.#choose(options)
-      const target = better === undefined || replica.comparison().isDiffering ? undefined : better
-      if (target !== chosen) sinceMs = nowMs
-      chosen = target
+      const found = this.#choose(options)
+      const { better, mayMove } =
+        found.better.length > 0 && replica.comparison().isDiffering ? noChoice : found
+      candidates = new Map(better.map(id => [id, candidates.get(id) ?? nowMs]))
       if (nowMs > backoff.handedOverAtMs + forgetAfter * options.afterMs) backoff.factor = 1
-      if (target === undefined || nowMs < sinceMs + backoff.factor * options.afterMs) continue
-      chosen = undefined
+      const [target] = better
+      if (!mayMove || target === undefined) continue
+      if (nowMs < candidates.get(target)! + backoff.factor * options.afterMs) continue
+      candidates.clear()
       backoff.factor = Math.min(2 * backoff.factor, backoffMax)
       backoff.handedOverAtMs = nowMs
       const refusal = replica.handOverLeadership(target)
@@ -61,16 +73,15 @@ export class LeaderBalancer implements Task {
     }
   }
 
-  /** The replica that should lead this set instead, if there is one. */
-  #choose(options: BalanceOptions): number | undefined {
+  #choose(options: BalanceOptions): Choice {
     const { env, replica, setId, replicaId } = this.#term
     const view = env.table()
     const atHome = view
       .set(setId)
       ?.routers.filter(({ nodeId }) => options.homeNodes?.includes(nodeId))
-    if (atHome?.some(router => router.replicaId === replicaId)) return undefined
+    if (atHome?.some(router => router.replicaId === replicaId)) return noChoice
     const home = atHome?.find(router => canTakeOver(replica.status(), router.replicaId))
-    if (home !== undefined) return home.replicaId
+    if (home !== undefined) return only(home.replicaId)
     if (this.#planned?.epoch !== view.epoch) {
       this.#planned = {
         epoch: view.epoch,
@@ -78,30 +89,31 @@ export class LeaderBalancer implements Task {
       }
     }
     const planned = this.#planned.replicaId
-    if (planned === replicaId) return undefined
-    if (planned !== undefined) return canTakeOver(replica.status(), planned) ? planned : undefined
-    const leaders = options.leaders()
+    if (planned === replicaId) return noChoice
+    if (planned !== undefined)
+      return canTakeOver(replica.status(), planned) ? only(planned) : noChoice
+    return this.#chooseByCount(options)
+  }
+
+  #chooseByCount(options: BalanceOptions): Choice {
+    const { env, replica, setId, replicaId } = this.#term
+    const view = env.table()
     const routersOf = (id: string): readonly RouterEntry[] => view.set(id)?.routers ?? []
     const nodeOf = (id: string, number: number): string | undefined =>
       routersOf(id).find(router => router.replicaId === number)?.nodeId
-    const ledBy = (nodeId: string | undefined): string[] =>
-      leaders
-        .filter(leader => nodeOf(leader.setId, leader.replicaId) === nodeId)
-        .map(leader => leader.setId)
+    const led = Map.groupBy(options.leaders(), leader => nodeOf(leader.setId, leader.replicaId))
+    const leadsOf = ({ nodeId }: RouterEntry): number => led.get(nodeId)?.length ?? 0
     const ownNode = nodeOf(setId, replicaId)
-    const own = ledBy(ownNode).sort()
+    const own = led.get(ownNode) ?? []
+    if (ownNode === undefined) return noChoice
+    const better = routersOf(setId)
+      .filter(router => leadsOf(router) < own.length - 1 && router.state === 'up')
+      .filter(router => canTakeOver(replica.status(), router.replicaId))
+      .filter(router => sharesAllSets(view.table!, router.nodeId, ownNode))
+      .sort((a, b) => leadsOf(a) - leadsOf(b))
     // A node transfers the leadership of only one set at a time.
-    if (ownNode === undefined || own.length < 2 || own.at(-1) !== setId) return undefined
-    const status = replica.status()
-    let best: { replicaId: number; leads: number } | undefined
-    for (const { replicaId, nodeId, state } of routersOf(setId)) {
-      const leads = ledBy(nodeId).length
-      if (leads >= (best?.leads ?? own.length - 1) || state !== 'up') continue
-      if (canTakeOver(status, replicaId) && sharesAllSets(view.table!, nodeId, ownNode)) {
-        best = { replicaId, leads }
-      }
-    }
-    return best?.replicaId
+    const mayMove = own.every(leader => leader.setId <= setId)
+    return { better: better.map(router => router.replicaId), mayMove }
   }
 }
 
