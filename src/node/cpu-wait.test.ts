@@ -12,6 +12,7 @@ function thread() {
   })
   return {
     share: () => wait.share(),
+    ofAllTime: () => wait.ofAllTime(),
     pass: (ms: number, runs: number, waits: number) => {
       for (let passed = 0; passed < ms; passed += 20) {
         nowMs += 20
@@ -47,4 +48,17 @@ it('does not change while the process is idle', () => {
 
 it('is 0 on systems without this value', () => {
   expect(new CpuWait({ nowMs: () => 5, read: () => undefined }).share()).toBe(0)
+})
+
+it('is low as a part of all time if the process has little work, and outlasts a stall', () => {
+  const quiet = thread()
+  expect(quiet.pass(20_000, 0.01, 0.04)).toBeCloseTo(0.8)
+  expect(quiet.ofAllTime()).toBeCloseTo(0.04)
+  const busy = thread()
+  busy.pass(20_000, 0.15, 0.6)
+  expect(busy.ofAllTime()).toBeCloseTo(0.6)
+  busy.pass(1_000, 0, 0)
+  expect(busy.ofAllTime()).toBeGreaterThan(0.35)
+  busy.pass(3_000, 0, 0)
+  expect(busy.ofAllTime()).toBeLessThan(0.25)
 })

@@ -3,6 +3,8 @@ import { type RunTimes, runTimesOf } from '@ringset/control/machine'
 const readEveryMs = 100
 /** The time constant of the moving average. */
 const averageMs = 1_000
+/** That of `ofAllTime`. It outlasts a leader's stall, during which its followers have no work. */
+const slowAverageMs = 3_000
 
 export interface CpuWaitOptions {
   nowMs(): number
@@ -24,6 +26,7 @@ export class CpuWait {
    */
   #ran = 0
   #waited = 0
+  #ofAllTime = 0
 
   constructor(options: CpuWaitOptions) {
     this.#options = options
@@ -36,15 +39,24 @@ export class CpuWait {
     return this.#waited === 0 ? 0 : this.#waited / (this.#ran + this.#waited)
   }
 
+  /** Like `share`, but as a fraction of all time. It stays low in a process with little work. */
+  ofAllTime(): number {
+    this.share()
+    return this.#ofAllTime
+  }
+
   #read(nowMs: number): void {
     const { read = () => runTimesOf('self') } = this.#options
-    const keep = Math.exp((this.#readAtMs - nowMs) / averageMs)
+    const passedMs = nowMs - this.#readAtMs
+    const keep = Math.exp(-passedMs / averageMs)
     this.#readAtMs = nowMs
     const times = read()
     if (times === undefined) return
     const { ranNs, waitedNs } = times
     this.#ran = this.#ran * keep + ranNs - this.#ranNs
     this.#waited = this.#waited * keep + waitedNs - this.#waitedNs
+    const recent = (waitedNs - this.#waitedNs) / 1e6 / passedMs
+    this.#ofAllTime += (1 - Math.exp(-passedMs / slowAverageMs)) * (recent - this.#ofAllTime)
     this.#ranNs = ranNs
     this.#waitedNs = waitedNs
   }

@@ -594,10 +594,9 @@ export class Node implements RunningNode {
     const nowMs = performance.now()
     this.#lag.late(nowMs, lateMs)
     if (!this.#lagGuard.turn(nowMs, lateMs)) return
-    // Hand over only to a node with much less lag, because an equally starved successor would just
-    // add an election. Both lag measurements take a few seconds.
-    const ownLagMs = this.#lag.lagMs(nowMs)
-    const isFaster = (_: unknown, to: EndpointId) => 2 * this.#network.peerLagMs(to) < ownLagMs
+    const own = { lagMs: this.#lag.lagMs(nowMs), lateSeconds: this.#lag.lateSeconds }
+    const isFaster = (_: unknown, to: EndpointId): boolean =>
+      this.#lagGuard.isRelievedBy(this.#network.peerLagMs(to), own)
     const handed = this.#roles?.handOver(isFaster) ?? []
     if (handed.length === 0) return
     this.#lagGuard.handedOver(nowMs)

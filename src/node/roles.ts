@@ -620,6 +620,7 @@ class RoleBuilder implements NodeRoles {
       reluctant: () => disk.low,
       isDrained: id => isDrainedReplica(keeper.view().table, setId, id),
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),
+      cpuWait: () => (runner.isIdle ? 0 : this.#cpuWait.ofAllTime()),
       queueMs: id => network.queueMs(`${group}/${id}`),
       windowBytes: id => network.windowBytes(`${group}/${id}`),
       damaged: () => this.#database.damage() !== undefined,

@@ -30,6 +30,11 @@ export class RecurringLag {
     return this.#lagMs
   }
 
+  /** The number of recent seconds that had a delay, as of the last call of another method. */
+  get lateSeconds(): number {
+    return this.#seconds.length
+  }
+
   #update(nowMs: number): void {
     this.#seconds = this.#seconds.filter(({ second }) => !isExpired(second, nowMs))
     const longestFirst = this.#seconds.map(({ lateMs }) => lateMs).sort((a, b) => b - a)

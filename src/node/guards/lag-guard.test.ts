@@ -60,3 +60,13 @@ it.each([
   while (second < 20 && !guard.turn(second * 1_000, 200)) second++
   expect(second).toBe(9)
 })
+
+it.each([
+  ['a healthy peer', 0, 5, true],
+  ['a peer that is hardly late', 30, 30, true],
+  ['a follower on a machine that is just as busy', 80, 30, false],
+  ['a peer that cannot have reported its lag yet', 0, 3, false]
+])('a starved leader and %s', (_, peerLagMs, lateSeconds, isRelieved) => {
+  const guard = new LagGuard(options, idle)
+  expect(guard.isRelievedBy(peerLagMs, { lagMs: 250, lateSeconds })).toBe(isRelieved)
+})

@@ -14,6 +14,9 @@ export interface LagGuardOptions {
 /** A leader with this many commands in flight is lagging because of its own load. */
 const busyCommands = 128
 
+/** Peers report a recurring lag after three seconds, and may begin to lag a little later. */
+const lateSecondsMin = 5
+
 /** The load on a process. */
 export interface ProcessLoad {
   /** The number of messages that the node's gateways have refused since it started. */
@@ -62,6 +65,15 @@ export class LagGuard {
     // Limits the length of the list.
     if (this.#lateAtMs.length > times) this.#lateAtMs.shift()
     return this.#lateAtMs.length >= times && nowMs >= this.#restUntilMs
+  }
+
+  /**
+   * Whether a peer would be a better leader. A follower does less work, so it always lags less than
+   * a leader whose machine is equally busy. It must therefore hardly lag at all.
+   */
+  isRelievedBy(peerLagMs: number, own: { lagMs: number; lateSeconds: number }): boolean {
+    const isMeasured = own.lateSeconds >= lateSecondsMin
+    return isMeasured && 2 * peerLagMs < Math.min(own.lagMs, this.#options.lateMs / 2)
   }
 
   handedOver(nowMs: number): void {

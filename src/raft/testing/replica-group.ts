@@ -101,6 +101,8 @@ export class ReplicaGroup {
   readonly kept: Difference[] = []
   /** Whether leaders fail to keep differing rows. */
   isFull = false
+  /** See `ReplicaOptions.cpuWait`. */
+  cpuWait = 0
   /** Whether the replicas may use the messages and the entry that end a stall. */
   settlesDamage = true
   /** See `ComparisonOptions`. */
@@ -167,6 +169,7 @@ export class ReplicaGroup {
       log: silentLog,
       metrics: noMetrics,
       trim,
+      cpuWait: () => this.cpuWait,
       reluctant: () => this.reluctant.has(id),
       damaged: () => this.damaged.has(id),
       settlesDamage: () => this.settlesDamage,

@@ -44,3 +44,19 @@ it('healthy replicas replace a starved leader, and keep their timeouts', () => {
   expect(group.leader().id).not.toBe(id)
   expect(group.leader().replica!.stability().timeoutFactor).toBe(1)
 })
+
+it('replicas that wait for a CPU bear with a stalling leader, and fail over fast afterwards', () => {
+  const group = new ReplicaGroup()
+  const { id } = group.leader()
+  const term = group.replica(id).term()
+  group.cpuWait = 0.6
+  starve(group, [id], 30_000, new Prng(1))
+  expect(group.replica(id).term()).toBe(term)
+
+  group.cpuWait = 0
+  group.pass(1_000)
+  const startMs = group.nowMs
+  group.cut(id)
+  group.leader(id)
+  expect(group.nowMs - startMs).toBeLessThan(700)
+})

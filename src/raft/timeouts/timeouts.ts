@@ -5,6 +5,16 @@ import { DiskDelay } from './disk-delay.ts'
 import { Distance } from './distance.ts'
 import { Starvation } from './starvation.ts'
 
+/**
+ * On a machine with more work than cores, the leader's stalls come first and are longer than this
+ * replica's. So waiting for a CPU lengthens the timeouts before `Starvation` has seen a stall.
+ */
+function contentionFactor(cpuWait: number): number {
+  if (cpuWait < 0.25) return 1
+  if (cpuWait < 0.35) return 2
+  return cpuWait < 0.5 ? 4 : 8
+}
+
 /** Lengthens a replica's timeouts for a slow CPU, network or disk. */
 export class Timeouts {
   readonly starvation: Starvation
@@ -28,7 +38,8 @@ export class Timeouts {
   tick(nowMs: number, raft: Raft, isLeader: boolean, ofZone: number): void {
     this.starvation.tick(nowMs)
     if (nowMs >= this.distance.checkAtMs) this.#checkDistance(nowMs, raft)
-    const factor = Math.max(this.starvation.factor, this.distance.factor)
+    const contention = contentionFactor(this.#options.cpuWait?.() ?? 0)
+    const factor = Math.max(this.starvation.factor, this.distance.factor, contention)
     // A slow disk or a drained zone does not lengthen a leader's timeouts: the leader must notice
     // quickly that it should transfer leadership.
     raft.timeoutFactor = isLeader ? factor : ofZone * Math.max(factor, this.diskDelay.factor)
