@@ -2,8 +2,8 @@
 # arbiter, an entry point, and a router, a gateway and a logic of each set. Each machine leads one
 # set. If one of them fails, the cluster continues after a few hundred milliseconds.
 #
-# This file runs on one machine. For three, `ringset deploy init` writes a configuration with the
-# same layout: see docs/operate/three-machines.md.
+# This file runs on one machine. For three, `ringset deploy init --sets 3` writes a configuration
+# with the same layout: see docs/operate/three-machines.md.
 cluster:
   name: three-machines
 

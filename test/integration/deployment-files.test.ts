@@ -237,7 +237,8 @@ it.each([3, 4, 8])('with %d cores, the chart has the nodes of `deploy init`', co
       })
     )
   const layout = { name: 'c', hosts: ['a', 'b', 'c'], publicUrl, proxies: [] }
-  const nodes = nodesOf(clusterFile({ ...layout, ...chooseProcesses(3, { cores }) }))
+  // The chart's number of sets does not follow the cores, because an upgrade must not change it.
+  const nodes = nodesOf(clusterFile({ ...layout, ...chooseProcesses(3, { cores, sets: 3 }) }))
   const manifests = chart(`cores=${cores}`)
   expect(nodesOf(fileOf(manifests, 'cluster.yaml'))).toEqual(nodes)
   const pods = JSON.stringify(manifests.find(({ kind }) => kind === 'StatefulSet'))

@@ -202,7 +202,8 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {
     throw new RingsetError('USAGE', 'specify the public URL with --public-url')
   }
-  const { sets, processes, reason } = chooseProcesses(hosts.length, options)
+  const sites = Math.max(1, new Set(zones).size)
+  const { sets, processes, reason } = chooseProcesses(hosts.length, options, sites)
   const deployment = await initDeployment({
     ...options,
     hosts,

@@ -51,7 +51,9 @@ it.each([
   [1, { cores: 4_096 }, setsMax, 101],
   [1, { cores: 16, sets: 2 }, 2, 5],
   [1, { cores: 16, processes: 'set' }, 15, 16],
-  [3, { cores: 16, processes: 'machine' }, 3, 1],
+  [3, { cores: 2 }, 1, 1],
+  [5, {}, 1, 1],
+  [3, { cores: 16, processes: 'machine' }, 1, 1],
   [3, { processes: 'gateway' }, 3, 7]
 ] as const)(
   '%d machines with %o get %d sets and %d nodes each',
@@ -64,6 +66,18 @@ it.each([
     }
   }
 )
+
+it.each([6, 7, 9, 12])('no process of %d small machines has two routers', machines => {
+  const layout = { ...layoutOf(machines), ...chooseProcesses(machines, {}), proxies: [] }
+  const { sets, nodes } = checkConfigText(clusterFile(layout)).config!
+  const routers = nodes.map(({ roles }) => roles.filter(({ role }) => role === 'router').length)
+  expect(sets).toHaveLength(Math.floor(machines / 3))
+  expect(Math.max(...routers)).toBe(1)
+})
+
+it('each site is the home of a set', () => {
+  expect(chooseProcesses(5, {}, 3).sets).toBe(3)
+})
 
 it.each([
   ['set', 3, 3, 4],

@@ -31,15 +31,19 @@ const descriptions = {
   gateway: 'two processes per set (router and gateway)'
 }
 
-/** The number of sets and their layout, with a sentence that explains the choice. */
+/**
+ * The number of sets and their layout, with a sentence that explains the choice.
+ * @param sites each of them is the home of at least one set.
+ */
 export function chooseProcesses(
   machines: number,
-  options: ProcessOptions
+  options: ProcessOptions,
+  sites = 1
 ): { sets: number; processes: ProcessLayout; reason: string } {
   const { cores = 1 } = options
   const processes = options.processes ?? layoutFor(cores)
   const sets =
-    options.sets ?? Math.min(machines * setsPerMachine(machines, cores, processes), setsMax)
+    options.sets ?? Math.min(Math.max(setsFor(machines, cores, processes), sites), setsMax)
   const given = (['cores', 'sets', 'processes'] as const).flatMap(name =>
     options[name] === undefined ? [] : `--${name} ${options[name]}`
   )
@@ -53,14 +57,15 @@ function layoutFor(cores: number): ProcessLayout {
 }
 
 /**
- * Returns the number of sets that gives a machine about one process per core. The result is a whole
- * number, so that all machines get the same number of replicas and of leaders.
+ * Returns the number of sets that gives each router a core of its own. More would be slower,
+ * because a message between two sets is stored in both: see docs/operate/performance.md.
  */
-function setsPerMachine(machines: number, cores: number, processes: ProcessLayout): number {
-  if (processes === 'machine') return 1
+function setsFor(machines: number, cores: number, processes: ProcessLayout): number {
+  if (processes === 'machine') return Math.floor(machines / replicasMax.router)
   // Reserve one core for the machine's first process, which runs its arbiter, entry point and API.
   const replicas = Math.floor((cores - 1) / (processes === 'gateway' ? 2 : 1))
-  return Math.max(1, Math.round(replicas / Math.min(machines, replicasMax.router)))
+  // A multiple of the machines gives all of them the same number of replicas and of leaders.
+  return machines * Math.max(1, Math.round(replicas / Math.min(machines, replicasMax.router)))
 }
 
 interface MachineSize {

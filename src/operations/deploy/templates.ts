@@ -88,7 +88,7 @@ export function clusterFile(layout: Layout): string {
   )
   return render('cluster.yaml', {
     name: JSON.stringify(layout.name),
-    slotCount: `${2 ** Math.ceil(Math.log2(256 * Math.max(layout.sets, 4)))}`,
+    slotCount: `${2 ** Math.ceil(Math.log2(256 * Math.max(layout.sets, layout.hosts.length, 4)))}`,
     publicUrl: JSON.stringify(layout.publicUrl),
     proxies: JSON.stringify(layout.proxies),
     sets: sets.join('\n'),
@@ -105,6 +105,8 @@ function machineOf(layout: Layout, index: number): Machine {
   // Use at most three arbiters if there are fewer than five sites, or one site could hold a
   // majority.
   const inSites = new Set(zones).size < arbiters ? Math.min(arbiters, 3) : arbiters
+  // Sets share machines only if there are too few for all replicas.
+  const stride = layout.sets * replicasMax.router <= count ? replicasMax.router : 1
   return {
     ...layout,
     host,
@@ -117,7 +119,7 @@ function machineOf(layout: Layout, index: number): Machine {
       processes: layout.processes ?? 'machine',
       hasRouter: zones
         ? spreadOverSites(zones, i, replicasMax.router).includes(index)
-        : (index + count - (i % count)) % count < replicasMax.router
+        : (index + count - ((stride * i) % count)) % count < replicasMax.router
     })),
     listensEverywhere: host === layout.publicHost
   }

@@ -1,10 +1,10 @@
-import { clusterFile, type ProcessLayout } from '@ringset/operations/deploy'
+import { chooseProcesses, clusterFile, type ProcessLayout } from '@ringset/operations/deploy'
 
 /** Setting any of these options selects the layout of `ringset deploy init` instead of a file. */
 export interface DeployedOptions {
   /** Default: 1. */
   readonly machines?: number | undefined
-  /** Default: one per machine. */
+  /** Default: what `deploy init` chooses. */
   readonly sets?: number | undefined
   /** Default: `machine`. */
   readonly processes?: ProcessLayout | undefined
@@ -15,7 +15,8 @@ export function deployedLayout(
   options: DeployedOptions
 ): { name: string; text: string } | undefined {
   if ((options.machines ?? options.sets ?? options.processes) === undefined) return undefined
-  const { machines = 1, sets = machines, processes = 'machine' } = options
+  const { machines = 1 } = options
+  const { sets, processes } = chooseProcesses(machines, options)
   const hosts = Array.from({ length: machines }, (_, i) => `127.0.0.${i + 1}`)
   const publicUrl = 'https://localhost'
   return {

@@ -6,7 +6,7 @@ healthy() { until ringset status >status.txt; do sleep 1; done; }
 said() { until grep -qs "$1" "$2"; do kill -0 $! || { cat "$2"; exit 1; }; sleep 1; done; }
 
 echo '== Deploy'
-ringset deploy init --hosts a.example.com,b.example.com,c.example.com \
+ringset deploy init --hosts a.example.com,b.example.com,c.example.com --sets 3 \
   --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem
 # All machines see this folder.
 install -d -m 777 /mnt/files
