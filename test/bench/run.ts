@@ -21,6 +21,7 @@ import { benchGroupSizes } from './fan-out/group-sizes-bench.ts'
 import { benchGroups } from './fan-out/groups-bench.ts'
 import { benchRooms } from './fan-out/rooms-bench.ts'
 import { benchRouter } from './router-bench.ts'
+import { benchScaling } from './scaling/scaling-bench.ts'
 import { configureWidth } from './width/width-bench.ts'
 
 function configureConnections(command: Command): void {
@@ -75,6 +76,21 @@ function configureFanOut(command: Command): void {
   )
 }
 
+function configureScaling(command: Command): void {
+  command
+    .description('Measures throughput against the number of sets, each with the same CPU time.')
+    .option('--sets <list>', 'numbers of sets', numberList, [1, 2, 4, 8])
+    .option('--share <percent>', 'share of a core for each set', wholeNumber(1, 100), 15)
+    .option('--warm-up <seconds>', 'time at that share before each measurement', seconds, 5)
+    .option('--rounds <count>', 'measurements of each number', wholeNumber(1, 100), 3)
+    .option('--record', 'save the result, from which `npm run docs` draws the chart')
+  withExample(
+    command,
+    'npm run bench -- scaling --seconds 40',
+    'npm run bench -- scaling --sets 1,8 --rounds 1'
+  )
+}
+
 registerSettings(nodeFeatures)
 const program = fileURLToPath(new URL('../../dist/bin/ringset.js', import.meta.url))
 useProgram(program)
@@ -85,6 +101,7 @@ const router = addSuite(command, 'router', benchRouter)
 withExample(router, 'npm run bench -- router', 'npm run bench -- router --in-flight 1')
 configureConnections(addSuite(command, 'connections', benchConnections))
 configureFanOut(command)
+configureScaling(addSuite(command, 'scaling', benchScaling))
 configureWidth(command.command('width'), program)
 await command.parseAsync().catch(error => {
   process.exitCode = reportFailure(error, false)

@@ -10,6 +10,7 @@ import { statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { grouped } from '@ringset/base'
 import { wholeNumber } from '@ringset/operations/cli'
+import { chooseProcesses } from '@ringset/operations/deploy'
 import { StopSignals } from '@ringset/operations/terminal'
 import { Command, Option } from 'commander'
 import { runsOnShippedNode, shippedNode } from '../../cmd/packaging/shipped-node.ts'
@@ -24,10 +25,16 @@ import { type Comparison, report } from './report.ts'
 import { ringset } from './ringset.ts'
 import { type Load, type RunResult, run } from './run.ts'
 
+/** The first row has the layout of `deploy init`. The second has one set, or else several. */
+const defaultSets = chooseProcesses(3, {}).sets
+const otherSets = defaultSets === 1 ? 3 : 1
+
 const contenders = {
-  ringset: () => ringset(root),
-  'nats-push': () => nats('republish'),
-  'nats-consumers': () => nats('consumers'),
+  ringset: () => ringset(root, defaultSets),
+  'ringset-sets': () => ringset(root, otherSets),
+  'nats-push': () => nats('republish', defaultSets),
+  'nats-streams': () => nats('republish', otherSets),
+  'nats-consumers': () => nats('consumers', defaultSets),
   ejabberd
 }
 type Name = keyof typeof contenders
@@ -61,14 +68,16 @@ function prepare({ only, build = [], anyNode, record, rounds, seconds }: Options
     problems.add(`--record needs all contenders, all phases, and at least ${roundsMin} rounds.`)
   }
   const chosen = only?.map(name => contenders[name]) ?? Object.values(contenders)
-  const found = [...chosen, ...build.map(folder => () => ringset(folder))].flatMap(create => {
-    try {
-      return create()
-    } catch (error) {
-      problems.add((error as Error).message)
-      return []
+  const found = [...chosen, ...build.map(folder => () => ringset(folder, defaultSets))].flatMap(
+    create => {
+      try {
+        return create()
+      } catch (error) {
+        problems.add((error as Error).message)
+        return []
+      }
     }
-  })
+  )
   if (problems.size > 0) {
     const list = [...problems].map(text => `- ${text}\n`).join('')
     throw new Error(
@@ -112,7 +121,7 @@ const shortened = (_: string, value: unknown): unknown =>
   typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(4)) : value
 
 await new Command('npm run compare --')
-  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 20 minutes.')
+  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 35 minutes.')
   .addOption(
     new Option('--only <names...>', 'the contenders (default: all)').choices(
       Object.keys(contenders)

@@ -17,12 +17,14 @@ import type { Sandbox } from './sandbox.ts'
  */
 type Delivery = 'republish' | 'consumers'
 
-const stream = 'chat'
 const replicas = 3
 const retrying = { retries: 100, minTimeout: 100, factor: 1, maxRetryTime: 60_000 }
 
-/** NATS JetStream: one stream with three replicas, which sync each write. */
-export function nats(delivery: Delivery): Contender {
+/**
+ * NATS JetStream: streams with three replicas, which sync each write. Like sets, the streams divide
+ * the users among them. Unlike ringset, NATS stores a message only in its recipient's stream.
+ */
+export function nats(delivery: Delivery, streamCount: number): Contender {
   const program = programPath('NATS')
   const version = /v([\d.]+)/.exec(`${execFileSync(program, ['--version'])}`)?.[1] ?? '0.0.0'
   if (compareVersions(version, '2.11.0') < 0) {
@@ -32,10 +34,10 @@ export function nats(delivery: Delivery): Contender {
     )
   }
   return {
-    name: `NATS JetStream ${version}, ${delivery === 'republish' ? 'push only' : 'durable consumers'}`,
+    name: `NATS JetStream ${version}, ${delivery === 'republish' ? 'push only' : 'durable consumers'}${streamCount > 1 ? ` in ${streamCount} streams` : ''}`,
     guarantee: `on 2 of 3 disks; ${delivery === 'republish' ? 'delivery is not tracked' : 'each delivery is synced to one'}`,
     warmUpSeconds: 2,
-    start: sandbox => start(program, delivery, sandbox)
+    start: sandbox => start(program, { delivery, streamCount }, sandbox)
   }
 }
 
@@ -64,7 +66,15 @@ async function startServers(program: string, sandbox: Sandbox) {
   return { addresses, pids: await Promise.all(starts) }
 }
 
-async function start(program: string, delivery: Delivery, sandbox: Sandbox): Promise<Service> {
+async function start(
+  program: string,
+  { delivery, streamCount }: { delivery: Delivery; streamCount: number },
+  sandbox: Sandbox
+): Promise<Service> {
+  const names = Array.from({ length: streamCount }, (_, i) => `chat${i}`)
+  // Users connect to the servers in turn, so this makes their stream independent of their server.
+  const streamOf = (user: number): string => names[Math.floor(user / replicas) % streamCount]!
+  const subjectOf = (user: number): string => `${streamOf(user)}.${userName(user)}`
   const { addresses, pids } = await startServers(program, sandbox)
   const open = async (user: number) => {
     // Without `noAsyncTraces`, the client would capture a stack trace for each message.
@@ -80,25 +90,20 @@ async function start(program: string, delivery: Delivery, sandbox: Sandbox): Pro
     checkAPI: false,
     timeout: 2_000
   })
-  const republish = delivery === 'republish' && { republish: { src: 'to.>', dest: 'inbox.>' } }
-  // This fails until the servers have elected a leader.
-  await pRetry(
-    () =>
-      streams.add({
-        name: stream,
-        subjects: ['to.>'],
-        storage: 'file',
-        num_replicas: replicas,
-        ...republish
-      }),
-    retrying
-  )
+  for (const name of names) {
+    const republish = delivery === 'republish' && {
+      republish: { src: `${name}.>`, dest: 'inbox.>' }
+    }
+    const config = { name, subjects: [`${name}.>`], num_replicas: replicas, ...republish }
+    // This fails until the servers have elected a leader.
+    await pRetry(() => streams.add({ ...config, storage: 'file' }), retrying)
+  }
   // With three replicas, each user would be a Raft group. One is the cheaper choice for NATS.
-  const addConsumer = (name: string) =>
-    consumers.add(stream, {
-      durable_name: name,
-      filter_subject: `to.${name}`,
-      deliver_subject: `inbox.${name}`,
+  const addConsumer = (user: number) =>
+    consumers.add(streamOf(user), {
+      durable_name: userName(user),
+      filter_subject: subjectOf(user),
+      deliver_subject: `inbox.${userName(user)}`,
       ack_policy: 'explicit',
       num_replicas: 1
     })
@@ -115,10 +120,10 @@ async function start(program: string, delivery: Delivery, sandbox: Sandbox): Pro
         }
       })
       await connection.flush()
-      if (delivery === 'consumers') await pRetry(() => addConsumer(userName(user)), retrying)
+      if (delivery === 'consumers') await pRetry(() => addConsumer(user), retrying)
       const client = jetstream(connection, { timeout: 30_000 })
       return (to, text, id) => {
-        const publish = () => client.publish(`to.${userName(to)}`, text, { msgID: `${id}` })
+        const publish = () => client.publish(subjectOf(to), text, { msgID: `${id}` })
         const retry = () => {
           refusals++
           return publish()
@@ -127,6 +132,9 @@ async function start(program: string, delivery: Delivery, sandbox: Sandbox): Pro
       }
     },
     refusals: async () => refusals,
-    stored: async () => (await streams.info(stream)).state.messages
+    async stored() {
+      const infos = await Promise.all(names.map(name => streams.info(name)))
+      return infos.reduce((sum, { state }) => sum + state.messages, 0)
+    }
   }
 }

@@ -18,28 +18,28 @@ const refusalCounters = [
 ]
 
 /**
- * One set with three replicas in three processes, configured as by `deploy init`.
+ * Three processes, each with a replica of every set, configured as by `deploy init`.
  * @param checkout the folder of a build, whose nodes and SDK are used.
  */
-export function ringset(checkout: string): Contender {
+export function ringset(checkout: string, sets: number): Contender {
   const program = resolve(checkout, 'dist/bin/ringset.js')
   if (!existsSync(program)) {
     throw new Error(`${program} is missing. Run \`npm ci\` in ${checkout}, which also builds it.`)
   }
   const version = execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' })
   return {
-    name: `ringset ${version.trim()}`,
+    name: `ringset ${version.trim()}${sets > 1 ? `, ${sets} sets` : ''}`,
     guarantee: 'on 2 of 3 disks; deliveries are stored later',
     // Delivery receipts are stored 30 s late. A shorter warm-up would leave out that work.
     warmUpSeconds: 31,
-    start: sandbox => start(program, sandbox)
+    start: sandbox => start(program, sets, sandbox)
   }
 }
 
-async function start(program: string, sandbox: Sandbox): Promise<Service> {
+async function start(program: string, sets: number, sandbox: Sandbox): Promise<Service> {
   const sdkFile = pathToFileURL(createRequire(program).resolve('ringset/client'))
   const sdk: { connect: typeof connect } = await import(sdkFile.href)
-  const starting = startLayout({ layout: '', machines: 3, sets: 1, program })
+  const starting = startLayout({ layout: '', machines: 3, sets, program })
   sandbox.defer(() =>
     starting.then(
       ({ close }) => close(),

@@ -5,7 +5,9 @@ import { describe, expect, it } from 'vitest'
 import { readWorkCounts } from '../support/work-counts.ts'
 
 /**
- * The work for each message, by `ringset bench messages --only counts` with the options below.
+ * The work for each message, by `ringset bench messages --only counts` with the options below. The
+ * layout `three-machines` has three sets, so its counts include the copies between them.
+ *
  * Lower a value in work-counts.json after an improvement. Raise one only for a feature that is
  * worth its cost, and give the percentage in the changelog. Measure on an idle machine: on a busy
  * one, more messages of a fixed rate share a batch.
@@ -27,9 +29,13 @@ describe.runIf(process.version.startsWith(recordedNode))('the work for each mess
   it.each(Object.entries(recorded))(
     'in %s has not risen by a tenth',
     async (scenario, counts) => {
-      const [layout, load] = scenario.split(' ') as [string, string]
+      const [layout, load, kind = '--only=counts'] = scenario.split(' ') as [
+        string,
+        string,
+        string?
+      ]
       const program = packagePath('dist', 'bin', 'ringset.js')
-      const bench = ['bench', 'messages', '--json', '--only=counts', `--layout=${layout}`, load]
+      const bench = ['bench', 'messages', '--json', kind, `--layout=${layout}`, load]
       const { stdout } = await promisify(execFile)(process.execPath, [
         program,
         ...bench,
@@ -39,7 +45,7 @@ describe.runIf(process.version.startsWith(recordedNode))('the work for each mess
       if (load.startsWith('--in-flight')) {
         perMessage.functionCalls -= periodicCallsAtSaturation / messagesOfCalls
       }
-      console.log(layout, load, perMessage)
+      console.log(scenario, perMessage)
       for (const [name, count] of Object.entries(counts)) {
         expect.soft(perMessage[name], name).toBeLessThanOrEqual(count * tolerance)
         // Otherwise the counting is broken, or the table would allow a large regression.

@@ -76,6 +76,11 @@ function configureMessages(command: Command): void {
       'use this many conversations per user instead',
       wholeNumber(2, 20_000)
     )
+    .addOption(
+      new Option('--group-size <count>', 'only count the work, in groups of this many members')
+        .argParser(wholeNumber(2, 200))
+        .conflicts('only')
+    )
     .option('--rate <list>', 'messages per second (default: 1000)', numberList)
     .option('--in-flight <list>', 'in-flight messages at saturation (default: 64,512)', numberList)
     .option('--warm-up <seconds>', 'warm-up time before each measurement', seconds, 2)

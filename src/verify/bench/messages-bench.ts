@@ -26,6 +26,8 @@ export interface MessagesOptions extends BenchOptions, DeployedOptions {
   readonly cached: boolean
   /** The number of conversations per user, as an alternative to a working set. */
   readonly contacts?: number | undefined
+  /** See `CountsOptions`. Times are not measured in groups. */
+  readonly groupSize?: number | undefined
   /** Messages per second for each fixed-rate measurement. */
   readonly rate?: readonly number[] | undefined
   /** Messages in flight for each saturation measurement. */
@@ -83,7 +85,8 @@ async function measureMessages(options: MessagesOptions, program: string | undef
     return runs
   }
   const setup = { ...options, layout, program }
-  const times = only === 'counts' ? [] : await Population.run({ ...setup, shape }, measureTimes)
+  const isTimed = only !== 'counts' && options.groupSize === undefined
+  const times = isTimed ? await Population.run({ ...setup, shape }, measureTimes) : []
   const counts = only === 'times' ? [] : await countWork({ ...setup, contacts, loads })
   return [...times, ...counts]
 }

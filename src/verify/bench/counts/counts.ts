@@ -1,10 +1,16 @@
 import { grouped, RingsetError } from '@ringset/base'
 import { dataFolder } from '@ringset/control/config'
+import { groupSession } from '@ringset/protocol'
 import pMap from 'p-map'
 import type { BenchOptions, BenchRun } from '../bench.ts'
-import { type LayoutOptions, startLayout } from '../bench-cluster.ts'
+import {
+  type BenchCluster,
+  type LayoutOptions,
+  logicClientOf,
+  startLayout
+} from '../bench-cluster.ts'
 import { closedLoop, type Operation, openLoop } from '../load.ts'
-import { ConversationGraph } from '../population/conversation-graph.ts'
+import { ConversationGraph, uidOf } from '../population/conversation-graph.ts'
 import { fullClients } from '../population/full-client.ts'
 import { OnlineUsers } from '../population/online-users.ts'
 import { StoredPopulation } from '../population/populate.ts'
@@ -25,6 +31,8 @@ export interface CountsOptions extends BenchOptions, LayoutOptions {
   readonly users: number
   /** Conversations per user. */
   readonly contacts: number
+  /** If set, each conversation is a group with this many members, who are all online. */
+  readonly groupSize?: number | undefined
   readonly loads: readonly ChatLoad[]
   /** Warm-up time for each load, in seconds. */
   readonly warmUp: number
@@ -57,6 +65,7 @@ export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
     nodes.push(sessions.use(await inspectNode(folder.nodeLogFile(id))))
   }
   await new StoredPopulation(shape, layout).complete(own, graph, onProgress)
+  if (options.groupSize !== undefined) await createGroups(own, users, options.groupSize)
   await users.signIn(() => {})
   onProgress('warming up')
   await pMap(Array(warmUpMessages), () => users.message(performance.now()), {
@@ -84,6 +93,20 @@ export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
     runs.push({ name: `${nameOf(load)}, counts`, rows: [], facts, perMessage })
   }
   return runs
+}
+
+/** The members are neighbours in the ring of users, and so belong to random sets. */
+async function createGroups(own: BenchCluster, users: OnlineUsers, size: number): Promise<void> {
+  await using backend = logicClientOf(own, 60_000)
+  await users.moveToGroups(async (starter, partner) => {
+    const name = `group-${starter}-${partner}`
+    const members = new Set([starter, partner])
+    for (let next = starter; members.size < Math.min(size, users.count); next++) {
+      members.add(next % users.count)
+    }
+    await backend.group(name).create({ members: [...members].map(uidOf) })
+    return groupSession(name)
+  })
 }
 
 export function nameOf(load: ChatLoad): string {

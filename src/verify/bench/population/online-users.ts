@@ -4,6 +4,7 @@ import { getOrInsert } from '@ringset/base/collections'
 import { gatewaySockets } from '@ringset/net'
 import { p2pSession } from '@ringset/protocol'
 import { webSockets } from '@ringset/sdk/internal/node'
+import pMap from 'p-map'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { Driver, longLivedToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
@@ -145,6 +146,18 @@ export class OnlineUsers {
       if (isConnected(starters[at]!) && isConnected(partners[at]!)) return chosen
     }
     return undefined
+  }
+
+  /**
+   * Makes `message` write to groups: each conversation is replaced by one with the same two senders.
+   * @param create creates a group for these senders, and returns its session.
+   */
+  async moveToGroups(create: (starter: number, partner: number) => Promise<string>): Promise<void> {
+    const { starters, partners } = this.#graph
+    const replace = async (at: number, chosen: number): Promise<void> => {
+      this.#sessions[chosen] = await create(starters[at]!, partners[at]!)
+    }
+    await pMap(this.#conversations, replace, { concurrency: 64 })
   }
 
   /** Number of conversations that `message` chooses from. */
