@@ -4,6 +4,7 @@ import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { configurationPage } from '@ringset/control/config'
 import { errorPage } from '../../cmd/output/error-page.ts'
+import { scalingChart, withScaling } from '../bench/scaling/scaling-chart.ts'
 import { withComparison, withRanking } from '../compare/pages.ts'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { chartSchema, chartSchemaPath } from './chart-schema.ts'
@@ -24,12 +25,14 @@ for (const [name, update] of [
   ['../cluster-configs/monitoring/alerts.yml', withAlertRules],
   ['architecture.md', withLayers],
   ['operate/performance.md', withComparison],
+  ['operate/performance.md', withScaling],
   ['../README.md', withRanking]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)
   writeFileSync(url, update(readFileSync(url, 'utf8')))
 }
 
+writeFileSync(new URL('../../docs/scaling.svg', import.meta.url), scalingChart())
 writeFileSync(new URL('../../docs/protocol-vectors.json', import.meta.url), protocolVectors())
 writeFileSync(
   new URL('../../src/sdk/python/ringset/error_codes.py', import.meta.url),

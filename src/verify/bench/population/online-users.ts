@@ -149,7 +149,7 @@ export class OnlineUsers {
   }
 
   /**
-   * Makes `message` write to groups: each conversation is replaced by one with the same two senders.
+   * Makes `message` write to groups: each conversation becomes one with the same two senders.
    * @param create creates a group for these senders, and returns its session.
    */
   async moveToGroups(create: (starter: number, partner: number) => Promise<string>): Promise<void> {

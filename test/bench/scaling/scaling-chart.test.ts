@@ -1,0 +1,9 @@
+import { expect, it } from 'vitest'
+import { readText } from '../../tidy/files.ts'
+import { scalingChart, withScaling } from './scaling-chart.ts'
+
+it('the manual and the chart show the recorded scaling', () => {
+  const page = readText('docs/operate/performance.md')
+  expect(page).toBe(withScaling(page))
+  expect(readText('docs/scaling.svg')).toBe(scalingChart())
+})
