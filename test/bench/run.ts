@@ -81,12 +81,12 @@ function configureScaling(command: Command): void {
     .description('Measures throughput against the number of sets, each with the same CPU time.')
     .option('--sets <list>', 'numbers of sets', numberList, [1, 2, 4, 8])
     .option('--share <percent>', 'share of a core for each set', wholeNumber(1, 100), 15)
-    .option('--warm-up <seconds>', 'time at that share before each measurement', seconds, 5)
+    .option('--warm-up <seconds>', 'time at that share before each measurement', seconds, 31)
     .option('--rounds <count>', 'measurements of each number', wholeNumber(1, 100), 3)
     .option('--record', 'save the result, from which `npm run docs` draws the chart')
   withExample(
     command,
-    'npm run bench -- scaling --seconds 40',
+    'npm run bench -- scaling --seconds 20',
     'npm run bench -- scaling --sets 1,8 --rounds 1'
   )
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { readText } from './files.ts'
 import { scalingChart, withScaling } from '../bench/scaling/scaling-chart.ts'
+import { readText } from './files.ts'
 
 it('the manual and the chart show the recorded scaling', () => {
   const page = readText('docs/operate/performance.md')

@@ -4,6 +4,7 @@
  */
 
 import { writeFileSync } from 'node:fs'
+import { pause } from '@ringset/base/async'
 import type { ClusterConfigInput, NodeInput, RoleInput } from '@ringset/control/config'
 import { freePorts } from '@ringset/operations/launch'
 import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench'
@@ -35,6 +36,9 @@ const eachSet = {
   /** These are sent before the limit applies, so that V8 has optimised the code. */
   warmUpMessages: 10_000
 }
+
+/** Delivery receipts are stored 30 s late. */
+const receiptsAfterMs = 32_000
 
 export async function benchScaling(options: ScalingOptions): Promise<BenchReport> {
   const { sets, rounds, share, seconds } = options
@@ -81,6 +85,8 @@ async function measure(sets: number, options: ScalingOptions): Promise<BenchRun>
   const inFlight = sets * eachSet.inFlight
   const message = () => users.message(performance.now())
   await pMap(Array(sets * eachSet.warmUpMessages), message, { concurrency: inFlight })
+  // Otherwise the limited sets would have to store the receipts of that fast warm-up.
+  await pause(receiptsAfterMs)
   const { control } = own.cluster
   const { nodes } = await control.sample({ isFresh: true })
   const pids = nodes.flatMap(({ status }) => (status!.routers.length > 0 ? status!.pid : []))
