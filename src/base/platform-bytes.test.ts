@@ -30,3 +30,11 @@ it('recognises and replaces invalid UTF-8 in browsers as in Node', async () => {
     })
   )
 })
+
+it.each([platformBytes, webBytes])('an own copy keeps no other bytes alive', bytes => {
+  const pooled = Buffer.from('hello')
+  const own = bytes.own(pooled)
+  pooled.fill(0)
+  expect(bytes.decode(own)).toBe('hello')
+  expect(own.buffer.byteLength).toBe(5)
+})

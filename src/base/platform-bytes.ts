@@ -3,6 +3,11 @@ export interface PlatformBytes {
   /** Allocates an uninitialized buffer. */
   allocate(size: number): Buffer
   copy(bytes: Uint8Array): Buffer
+  /**
+   * A copy in memory of its own, for bytes that are kept for long. Other small buffers share a
+   * slab, and each of them keeps all of it alive.
+   */
+  own(bytes: Uint8Array): Buffer
   /** Copies a range. The offsets must be within `bytes`. */
   copyOf(bytes: Buffer, start: number, end: number): Buffer
   /** Like `subarray`, for offsets that are inside `bytes`. */
@@ -63,6 +68,11 @@ function nodeBytes({ Buffer: native, isUtf8 }: BufferModule): PlatformBytes {
     allocate,
     slice,
     copy: bytes => native.from(bytes),
+    own: bytes => {
+      const copy = native.allocUnsafeSlow(bytes.length)
+      copy.set(bytes)
+      return copy
+    },
     copyOf: (bytes, start, end) => {
       const copy = allocate(end - start)
       if (end - start > loopedBytes) copy.set(slice(bytes, start, end))
@@ -88,6 +98,7 @@ const strictDecoder = new TextDecoder('utf-8', { fatal: true })
 export const webBytes: PlatformBytes = {
   allocate: size => new Uint8Array(size) as Buffer,
   copy: bytes => new Uint8Array(bytes) as Buffer,
+  own: bytes => new Uint8Array(bytes) as Buffer,
   copyOf: (bytes, start, end) => new Uint8Array(bytes.subarray(start, end)) as Buffer,
   slice: (bytes, start, end) => bytes.subarray(start, end),
   view: bytes => bytes as Buffer,

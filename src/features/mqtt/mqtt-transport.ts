@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { RingsetError } from '@ringset/base'
-import { ByteWriter } from '@ringset/base/encoding'
+import { ByteWriter, platformBytes } from '@ringset/base/encoding'
 import type { Transport, TransportOwner } from '@ringset/net/portable'
 import {
   decodeFrame,
@@ -231,7 +231,7 @@ export class MqttTransport implements Transport, MqttLink {
         if (this.#isSocketClosed) connection.onClientEnd()
         break
       }
-      this.#firstPacket ??= read.bytes
+      this.#firstPacket ??= platformBytes.own(read.bytes)
       this.bytesRead += read.bytes.length
       connection.onClientPacket(read.packet, read.bytes.length)
     }

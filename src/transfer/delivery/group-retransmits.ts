@@ -1,3 +1,4 @@
+import { platformBytes } from '@ringset/base/encoding'
 import type { RoleEnv } from '@ringset/protocol'
 import { type Page, packet } from '@ringset/protocol/packets'
 import type { Connection, KeptPush, Unacked } from '../connections/connection.ts'
@@ -44,7 +45,7 @@ export class GroupRetransmits implements FanOutSource {
     const { session, first, latest } = page
     const last = page.messages.at(-1)!
     // Copy the body, which would otherwise keep a larger buffer in memory.
-    const messages = [{ ...last, body: Buffer.from(last.body) }]
+    const messages = [{ ...last, body: platformBytes.own(last.body) }]
     const pages = [{ session, first, latest, messages }]
     const push = packet('PUSH', { pages, mark: this.#pushes.mark })
     const sizeBytes = pushSizeBytes(push) + entryBytes

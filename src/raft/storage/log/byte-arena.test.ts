@@ -23,6 +23,12 @@ describe('ByteArena', () => {
     )
   })
 
+  it.each([4_096, 10_000, 30_000])('does not keep the pool of %d bytes alive', sizeBytes => {
+    const kept = new ByteArena().keep(Buffer.alloc(65_536, 7).subarray(0, sizeBytes))
+    expect(kept).toEqual(Buffer.alloc(sizeBytes, 7))
+    expect(heldBytes([kept])).toBe(sizeBytes)
+  })
+
   it('uses little more memory than the bytes, unlike buffers of the pool', () => {
     const arena = new ByteArena()
     const pooled: Buffer[] = []

@@ -1,3 +1,5 @@
+import { platformBytes } from '@ringset/base/encoding'
+
 /**
  * Larger buffers are allocated separately, so that little of a slab is wasted when one does not
  * fit.
@@ -7,7 +9,7 @@ const slabBytes = 64 * 1024
 
 /**
  * Copies small, long-lived buffers into separate slabs. Node slices small buffers from a shared
- * pool, and each of them keeps its whole pool in memory: a thousand of them can cost eight
+ * pool, and each of them keeps its whole pool in memory: a thousand of them can cost many
  * kilobytes each. Here consecutive buffers share a slab, which is freed when none of its buffers is
  * referenced.
  */
@@ -15,10 +17,12 @@ export class ByteArena {
   #slab = Buffer.alloc(0)
   #usedBytes = 0
 
-  /** Returns a copy in the arena, or the buffer itself if it does not share its memory. */
+  /** Returns a copy, or the buffer itself if it fills at least half of its memory. */
   keep(bytes: Buffer): Buffer {
     const length = bytes.length
-    if (length >= sharedBelowBytes) return bytes
+    if (length >= sharedBelowBytes) {
+      return bytes.buffer.byteLength > 2 * length ? platformBytes.own(bytes) : bytes
+    }
     if (length > this.#slab.length - this.#usedBytes) {
       this.#slab = Buffer.allocUnsafeSlow(slabBytes)
       this.#usedBytes = 0

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/base'
-import { ByteReader } from '@ringset/base/encoding'
+import { ByteReader, platformBytes } from '@ringset/base/encoding'
 import {
   compressedBlock,
   type Extent,
@@ -196,7 +196,7 @@ export function* readIndex(table: PlacedTable): TableRead<TableIndex> {
   const filters = others.get(filterName)
   if (filters === undefined || index === compressedBlock) throw unsupported(table)
   // Copy the block, because the next read may overwrite it.
-  return new TableIndex(table, Buffer.from(index), yield* readBlock(table, filters))
+  return new TableIndex(table, platformBytes.own(index), yield* readBlock(table, filters))
 }
 
 /** The newest version of a key in a data block. Throws the same errors as `readIndex`. */

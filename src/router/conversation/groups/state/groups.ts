@@ -3,6 +3,7 @@ import {
   bool,
   crc32OfString,
   list,
+  platformBytes,
   struct,
   u8,
   u16,
@@ -394,7 +395,7 @@ export class Groups {
     row.area ||= this.replaced.newArea(rows)
     this.#staged.touch(row)
     for (const packed of buckets) {
-      this.#setBucket(rows, group, row.area, row.next++, Buffer.from(packed))
+      this.#setBucket(rows, group, row.area, row.next++, packed)
     }
   }
 
@@ -438,7 +439,7 @@ export class Groups {
     const { slot, session } = group
     const before = this.bucket(rows, group, bucket)
     if (before.equals(packed)) return false
-    this.#setBucket(rows, group, this.info(rows, group).area, bucket, Buffer.from(packed))
+    this.#setBucket(rows, group, this.info(rows, group).area, bucket, packed)
     // A base's members are not indexed, so its previously empty buckets need no correction.
     if (before.length > 0 || isGroup(session))
       this.replaced.add(rows, { slot, session, bucket, before })
@@ -490,7 +491,8 @@ export class Groups {
 
   #setBucket(rows: RowReader, group: GroupRef, area: number, bucket: number, packed: Buffer): void {
     const row = this.#bucketRow(rows, group, area, bucket)
-    if (row.packed.length + packed.length > 0) this.#buckets.touch(Object.assign(row, { packed }))
+    if (row.packed.length + packed.length === 0) return
+    this.#buckets.touch(Object.assign(row, { packed: platformBytes.own(packed) }))
   }
 
   #stagedRow(rows: RowReader, { slot, session }: GroupRef): StagedRow {

@@ -1,4 +1,13 @@
-import { emptyHash, extendHash, hashValue, id48, list, struct, uint } from '@ringset/base/encoding'
+import {
+  emptyHash,
+  extendHash,
+  hashValue,
+  id48,
+  list,
+  platformBytes,
+  struct,
+  uint
+} from '@ringset/base/encoding'
 import { newestWithin } from '@ringset/protocol'
 import {
   type RoomMessage,
@@ -209,7 +218,7 @@ export class Rooms {
     if (range.end === 0) this.#starts.set(slot, this.startsIn(slot) + 1)
     const row = this.#messageRow(rows, slot, room, range.end++)
     // The body is copied, because it is a view that would keep the whole log entry in memory.
-    row.message = { ...message, body: Buffer.from(message.body) }
+    row.message = { ...message, body: platformBytes.own(message.body) }
     this.#messages.touch(row)
     this.#count(rows, { slot, name: room }, message, 1)
   }
