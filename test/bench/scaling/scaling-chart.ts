@@ -58,6 +58,7 @@ export function scalingChart(): string {
   const line = points.map(({ sets, factor }) => `${x(sets)},${y(factor)}`).join(' ')
   return [
     '<svg xmlns="http://www.w3.org/2000/svg" width="490" height="300" viewBox="0 0 490 300" font-family="sans-serif" font-size="13" fill="#24292f">',
+    '<title>Throughput against the number of sets</title>',
     '<rect width="490" height="300" fill="#fff"/>',
     text(245, 22, 'Messages per second, as a multiple of one set', ' font-weight="bold"'),
     `<path d="M40 40V250H460" fill="none" stroke="#57606a"/>`,
