@@ -103,11 +103,11 @@ export class TableIndex {
       keyStarts[block + 1] = at
       blockStarts[block + 1] = offset + sizeBytes
     }
-    this.#keys = copyOf(keys.subarray(0, keyStarts[count]))
+    this.#keys = platformBytes.own(keys.subarray(0, keyStarts[count]))
     this.#keyStarts = keyStarts
     this.#blockStarts = blockStarts
     this.#sharedBytes = shared
-    this.#filters = copyOf(filters)
+    this.#filters = platformBytes.own(filters)
     this.#filterOffsetsAt = filters.readUInt32LE(filters.length - 5)
   }
 
@@ -182,21 +182,13 @@ export class TableIndex {
   }
 }
 
-/**
- * Copies bytes to a buffer outside Node's pool of small buffers, so that the copy does not pin the
- * pool.
- */
-function copyOf(bytes: Buffer): Buffer {
-  return Buffer.alloc(bytes.length, bytes)
-}
-
 /** Throws DATA_DAMAGED, and UNSUPPORTED for a table that ringset would not have written. */
 export function* readIndex(table: PlacedTable): TableRead<TableIndex> {
   const { index, others } = yield* readFrame(table)
   const filters = others.get(filterName)
   if (filters === undefined || index === compressedBlock) throw unsupported(table)
   // Copy the block, because the next read may overwrite it.
-  return new TableIndex(table, platformBytes.own(index), yield* readBlock(table, filters))
+  return new TableIndex(table, Buffer.from(index), yield* readBlock(table, filters))
 }
 
 /** The newest version of a key in a data block. Throws the same errors as `readIndex`. */
