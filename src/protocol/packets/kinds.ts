@@ -174,7 +174,7 @@ export const kinds = {
     10,
     struct({
       items: list(
-        struct({ to: u8(), from: u8(), term: uint(), data: blob(sharedRaftLimits.dataBytes) }),
+        record({ to: u8(), from: u8(), term: uint(), data: blob(sharedRaftLimits.dataBytes) }),
         sharedRaftLimits.items
       )
     })
