@@ -1,6 +1,6 @@
 /*
  * A kind of client joins the conformance suite with an `Adapter`, an entry in conformance.test.ts
- * and a column in docs/guarantees.md. An adapter uses its client as the documentation tells
+ * and its exceptions in docs/guarantees.md. An adapter uses its client as the documentation tells
  * an application to. It must not remove repeated messages, or hide what the client reports.
  */
 

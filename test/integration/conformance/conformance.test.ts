@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { isGateRun, isLongRun } from '../../support/sample.ts'
-import { readText } from '../../tidy/files.ts'
 import { dartAdapter, dartStore } from './dart-adapter.ts'
 import { handlerTests, handlerZoneTest } from './handlers.ts'
 import { eventSourceAdapter, syncAdapter } from './http-adapters.ts'
 import { type Cast, Life } from './life.ts'
 import { mqttAdapter } from './mqtt-adapter.ts'
+import { documentedOutcomes, promiseOf } from './outcomes.ts'
 import { pythonAdapter } from './python-adapter.ts'
 import { type Play, scenarios } from './scenarios.ts'
 import { logicAdapter, pollingAdapter, sdkAdapter } from './sdk-adapters.ts'
@@ -24,30 +24,6 @@ const adapters = [
   pythonAdapter
 ]
 
-/** The suite takes its expectations from the table in the documentation. */
-const [[, ...columns] = [], , ...rows] = readText('docs/guarantees.md')
-  .split('\n## Outcomes\n')[1]!
-  .split('\n## ')[0]!
-  .split('\n')
-  .filter(line => line.startsWith('|'))
-  .map(line =>
-    line
-      .split('|')
-      .slice(1, -1)
-      .map(cell => cell.trim())
-  )
-
-/** The signals of a cell are its words in backticks. Those after "possibly" need not occur. */
-function promiseOf(scenario: string, adapter: string) {
-  const cell = rows.find(([name]) => name === scenario)![1 + columns.indexOf(adapter)]!
-  const wordsOf = (text: string) => [...text.matchAll(/`(\w+)`/g)].map(([, word]) => word!)
-  return {
-    isComplete: cell.startsWith('once'),
-    certain: wordsOf(cell.split('possibly')[0]!),
-    possible: wordsOf(cell)
-  }
-}
-
 /** The user is in the set `s1`, and has a peer in each set. */
 async function castOf({ cluster }: Stage, name: string): Promise<Cast> {
   const [uid, near] = await cluster.usersOf('s1', 2, name)
@@ -55,9 +31,11 @@ async function castOf({ cluster }: Stage, name: string): Promise<Cast> {
   return { uid: uid!, peers: [near!, far!] }
 }
 
-it('the table has a row for each scenario, and a column for each client', () => {
-  expect(columns).toEqual([...new Set(adapters.map(({ name }) => name))])
-  expect(rows.map(([name]) => name)).toEqual(scenarios.map(({ name }) => name))
+it('the table has each scenario once, and its exceptions name clients', () => {
+  const listed = documentedOutcomes.flatMap(row => row.scenarios)
+  expect(listed.toSorted()).toEqual(scenarios.map(({ name }) => name).toSorted())
+  const excepted = documentedOutcomes.flatMap(row => [...row.exceptions.keys()])
+  expect(adapters.map(({ name }) => name)).toEqual(expect.arrayContaining(excepted))
 })
 
 const running = scenarios.filter(({ isForLongRuns }) => (isForLongRuns ? isLongRun : !isGateRun))

@@ -12,7 +12,7 @@ export interface Play {
 }
 
 export interface Scenario {
-  /** The first cell of its row in docs/guarantees.md. */
+  /** Its name in the table of outcomes in docs/guarantees.md. */
   readonly name: string
   readonly layout: Layout
   /** The uid prefix. */
