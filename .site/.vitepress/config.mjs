@@ -2,17 +2,25 @@ import { readFileSync } from 'node:fs'
 
 const base = process.env.RINGSET_SITE_BASE ?? '/'
 
-/** The sections of docs/README.md, with their links. */
+const titleOf = part => part.split('\n')[0]
+
+/** The manuals of docs/README.md, with their sections and the links in those. */
 const sidebar = readFileSync(new URL('../pages/contents.md', import.meta.url), 'utf8')
   .split(/^## /m)
   .slice(1)
-  .map(section => ({
-    text: section.split('\n')[0],
-    collapsed: true,
-    items: [...section.matchAll(/\[([^\]]+)\]\(([^)]+\.md)\)/g)].map(([, text, link]) => ({
-      text: text[0].toUpperCase() + text.slice(1),
-      link
-    }))
+  .map(manual => ({
+    text: titleOf(manual),
+    items: manual
+      .split(/^### /m)
+      .slice(1)
+      .map(section => ({
+        text: titleOf(section),
+        collapsed: true,
+        items: [...section.matchAll(/\[([^\]]+)\]\(([^)]+\.md)\)/g)].map(([, text, link]) => ({
+          text: text[0].toUpperCase() + text.slice(1),
+          link
+        }))
+      }))
   }))
 
 const sdk = {

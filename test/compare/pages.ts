@@ -17,4 +17,4 @@ function withSection(page: string, write: (comparison: Comparison) => string): s
 }
 
 export const withComparison = (page: string): string => withSection(page, report)
-export const withRanking = (readme: string): string => withSection(readme, summary)
+export const withRanking = (page: string): string => withSection(page, summary)

@@ -34,7 +34,7 @@ it('a drifting machine neither ranks equal systems nor hides a difference', () =
   expect(rankedShare(1.2)).toBe(1)
 })
 
-it('the README ranks two systems only where the interval excludes 1', () => {
+it('the summary ranks two systems only where the interval excludes 1', () => {
   const row = (name: string, values: number[]) => ({
     name,
     guarantee: '',
@@ -59,7 +59,7 @@ it('the README ranks two systems only where the interval excludes 1', () => {
 })
 
 it.each([
-  ['README.md', withRanking],
+  ['docs/comparison.md', withRanking],
   ['docs/operate/performance.md', withComparison]
 ])('%s shows the recorded comparison', (path, update) => {
   expect(readText(path)).toBe(update(readText(path)))

@@ -70,7 +70,7 @@ export function report(comparison: Comparison): string {
   ].join('\n\n')
 }
 
-/** The README's ranking and table. Two systems are ranked only where the interval excludes 1. */
+/** The ranking and its table. Two systems are ranked only where the interval excludes 1. */
 export function summary(comparison: Comparison): string {
   const [own, ...others] = comparison.rows as [Row, ...Row[]]
   const ranking = (lead: string, column: Column): string => {

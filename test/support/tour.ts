@@ -9,6 +9,7 @@ import pMap from 'p-map'
 import { expect } from 'vitest'
 import { createProgram, leavesOf } from '../../cmd/program.ts'
 import { blocks, readText } from '../tidy/files.ts'
+import { outdatedWords } from './shown-output.ts'
 
 const name = 'Jürgen 李雷 Юлия محمد 🙂'
 const uid = 'zoë'
@@ -131,10 +132,15 @@ async function expectService(entry: string, api: string, key: string) {
   expect(await answer.json()).toMatchObject({ msgid: msgid + 1 })
 }
 
-function tourLines(): string[] {
+/** The tour's command lines, each with the output that the README shows directly after it. */
+function tourSteps(): { line: string; shown: string }[] {
   const parts = readText('README.md').split(/^## /m)
   const tour = parts.find(part => part.startsWith('A tour'))!
-  return blocks(tour, 'sh').flatMap(block => block.trim().split(/(?<!\\)\n/))
+  return tour.split(/^(?=```sh$)/m).flatMap(part => {
+    const lines = blocks(part, 'sh').flatMap(block => block.trim().split(/(?<!\\)\n/))
+    const shown = blocks(part, 'text').join('')
+    return lines.map((line, i) => ({ line, shown: i === lines.length - 1 ? shown : '' }))
+  })
 }
 
 /**
@@ -144,14 +150,19 @@ function tourLines(): string[] {
 export function takeTour(installations: readonly Installation[]): Promise<void> {
   const withFewSlots = (text: string) => text.replace('name: local', '$&\n  slotCount: 16')
   return withCluster(installations[0]!, 'local.yaml', withFewSlots, async ({ env, run, url }) => {
-    const [setPath, ...lines] = tourLines()
-    const inHome = `cd '${installations[0]!.home}'; ${setPath}\n command ringset --version`
+    const [setPath, ...steps] = tourSteps()
+    const inHome = `cd '${installations[0]!.home}'; ${setPath!.line}\n command ringset --version`
     expect(await run(inHome)).toMatch(/^\d+\.\d+\.\d+/)
-    expect(lines.filter(line => line.includes('node kill'))).toHaveLength(2)
-    for (const [i, line] of lines.entries()) {
+    expect(steps.filter(({ line }) => line.includes('node kill'))).toHaveLength(2)
+    expect(steps.filter(({ shown }) => shown !== '')).toHaveLength(2)
+    for (const [i, { line, shown }] of steps.entries()) {
       const at = installations[i % installations.length]
       if (line.startsWith('KEY=')) env.KEY = await run(`${line}; printf %s "$KEY"`, at)
-      else expect(await run(line, at), line).not.toContain('"code":')
+      else {
+        const output = await run(line, at)
+        expect(output, line).not.toContain('"code":')
+        expect(outdatedWords(shown, output), `${line}\n${output}`).toEqual([])
+      }
       if (line.includes('node kill')) await expectService(url(7080), url(7090), env.KEY!)
     }
   })

@@ -26,7 +26,7 @@ for (const [name, update] of [
   ['architecture.md', withLayers],
   ['operate/performance.md', withComparison],
   ['operate/performance.md', withScaling],
-  ['../README.md', withRanking]
+  ['comparison.md', withRanking]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)
   writeFileSync(url, update(readFileSync(url, 'utf8')))
