@@ -66,7 +66,7 @@ const scratchFor = (sizeBytes: number): Buffer =>
   sizeBytes > scratch.length ? Buffer.allocUnsafe(sizeBytes) : scratch
 
 /**
- * Reads single keys from the tables of LevelDB, without LevelDB (ADR 3). LevelDB's own `Get`
+ * Reads single keys from the tables of LevelDB, without LevelDB (ADR 500). LevelDB's own `Get`
  * causes a compaction after about 100 reads, so that each flush of the write buffer would rewrite
  * the database. This class writes nothing.
  *
