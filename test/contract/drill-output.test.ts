@@ -3,6 +3,8 @@ import { contractOf, printReport, printSuite, showProgress } from '../../cmd/out
 import { buildReport } from '../../src/verify/chaos/report/report.ts'
 import { rowOf } from '../../src/verify/chaos/report/suite-rows.ts'
 import { facts, kill, traffic } from '../support/drill-facts.ts'
+import { outdatedWords } from '../support/shown-output.ts'
+import { blocks, readText } from '../tidy/files.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 
@@ -95,6 +97,15 @@ it('has the same recovery time in the check and in the table', () => {
   const text = textOf({ samples, rate: 4 })
   expect(text).toMatch(/first-ack.* p99 1005 ms .*limit: 500 ms, plus 240 ms/)
   expect(text).toMatch(/^kill .* 1005 /m)
+})
+
+it('docs/operate/chaos.md shows the current scenario file and output', () => {
+  const page = readText('docs/operate/chaos.md')
+  expect(blocks(page, 'yaml')).toContain(readText('cluster-configs/chaos/leader-kill.yaml'))
+  const processors = { count: 2, busyShare: 1, waitShare: 0.9 }
+  const samples = traffic(6_000, 7_000, 12_000)
+  const text = textOf({ samples, processors, cpuUsageDuring: () => processors })
+  expect(outdatedWords(blocks(page, 'text')[0]!, text)).toEqual([])
 })
 
 it('is never silent for ten seconds, even if its output is no terminal', () => {
