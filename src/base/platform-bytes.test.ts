@@ -31,7 +31,7 @@ it('recognises and replaces invalid UTF-8 in browsers as in Node', async () => {
   )
 })
 
-it.each([platformBytes, webBytes])('an own copy keeps no other bytes alive', bytes => {
+it.each([platformBytes, webBytes])('own() does not share memory', bytes => {
   const pooled = Buffer.from('hello')
   const own = bytes.own(pooled)
   pooled.fill(0)

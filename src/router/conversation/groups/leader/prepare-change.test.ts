@@ -35,7 +35,7 @@ describe('an owner who leaves', () => {
     [['revoked', 'pending'], cid],
     [['revoked', 'pending', 'pending'], local],
     [['revoked', 'revoked', 'revoked'], '']
-  ])('prefers an active member to the invitations %j, and is told so', (hashes, successor) => {
+  ])('skips invitees %j if it can, and a trial names the successor', (hashes, successor) => {
     const made = new GroupWorld()
     made.change(owner, 'create')
     for (const [at, uid] of [bob, local, cid].entries()) {
